@@ -63,6 +63,8 @@ class ColumnRestore {
 
   Result<Restored> run(const RestoreObserver& observer) {
     SYZYGY_TRY(find_table());
+    if (table_.column(name_) == nullptr) filler_.forget_filled();
+    fills_existing_ = options_.into_existing || filler_.is_filled();
     if (!filler_.is_filled()) SYZYGY_TRY(check_moves());
     SYZYGY_TRY(find_key());
     SYZYGY_TRY(fills_existing_ ? choose_existing() : choose_new());
@@ -112,10 +114,13 @@ class ColumnRestore {
   // A condition: the application has not written the value since the loss, or the operator does not mind.
   [[nodiscard]] std::string is_free() const {
     if (!fills_existing_ || (options_.overwrites && target_.first_value.empty())) return "true";
+    const auto has = [&](const std::string& value) {
+      return is_identical(current(), "(" + value + ")::" + target_.type);
+    };
+    if (!converted_.empty() && !options_.overwrites) return has(converted_);
     std::string condition = "pg_catalog.num_nulls(" + current() + ") = 1";
-    for (const std::string& value : {target_.constant, converted_, options_.overwrites ? target_.first_value : ""}) {
-      if (!value.empty()) condition += " or " + is_identical(current(), "(" + value + ")::" + target_.type);
-    }
+    if (!target_.constant.empty()) condition += " or " + has(target_.constant);
+    if (options_.overwrites) condition += " or " + has(target_.first_value);
     return condition;
   }
 
@@ -397,7 +402,7 @@ class ColumnRestore {
   const RestoreOptions& options_;
   const std::string name_ = options_.as.empty() ? column_.name : options_.as;
   Filler filler_{session_, copy_, {column_.name, name_, options_.into_existing, "", 0}};
-  bool fills_existing_ = options_.into_existing || filler_.is_filled();
+  bool fills_existing_ = false;
   LiveTable table_;
   std::vector<const LiveColumn*> live_key_;
   std::string key_;                   // the condition

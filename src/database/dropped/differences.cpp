@@ -198,7 +198,9 @@ class Comparison {
       const auto is_same = [&](const KeptDefinition& one) {
         return one.text == index.text && one.is_unique == index.is_unique;
       };
-      if (std::ranges::any_of(live_.indexes, is_same)) continue;
+      // That of a partition's key is listed too.
+      const bool is_of_constraint = std::ranges::count(copy_.constraints, index.name, &KeptDefinition::name) > 0;
+      if (is_of_constraint || std::ranges::any_of(live_.indexes, is_same)) continue;
       const std::string statement =
           create_index(index, table_.sql, first_named(index.text, others_).empty() ? "" : "IF NOT EXISTS ");
       if (std::ranges::count(live_.indexes, index.name, &KeptDefinition::name) > 0) {
@@ -243,6 +245,7 @@ class Comparison {
           unrestored_parent(copies_, copy_, *reference) == nullptr)
         statements.push_back(orphans_statement(*reference, table_, is_unwritten()));
       std::erase(statements, "");
+      if (!statements.empty()) statements.insert(statements.begin(), "SET LOCAL row_security = off");
     }
     const bool may_fail = (reference || !is_unwritten()) && !add.ends_with(" NOT VALID");
     statements.push_back(may_fail ? unless_violated(add, may_be_unvalidated ? add + " NOT VALID" : "") : add);

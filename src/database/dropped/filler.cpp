@@ -51,7 +51,7 @@ bool Filler::has_begun() const {
          (copy_.restore->into_existing || !wanted_.into_existing);
 }
 
-bool Filler::is_filled() const { return has_begun() && copy_.restore->storage == kFilled; }
+bool Filler::is_filled() const { return !is_forgotten_ && has_begun() && copy_.restore->storage == kFilled; }
 
 std::string Filler::remaining() const { return fmt::format("kept.ctid >= '({},0)'", wanted_.next_page); }
 

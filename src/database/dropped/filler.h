@@ -39,6 +39,8 @@ class Filler {
   [[nodiscard]] bool has_begun() const;
   // Whether it has come as far as finish(), with or without --into-existing.
   [[nodiscard]] bool is_filled() const;
+  // For a destination that has gone since then.
+  void forget_filled() { is_forgotten_ = true; }
   // A condition on `kept`: the rows that no batch has covered.
   [[nodiscard]] std::string remaining() const;
 
@@ -62,6 +64,7 @@ class Filler {
   CopySession& session_;
   Copy copy_;  // with the mark that the database has
   RestoreMark wanted_;
+  bool is_forgotten_ = false;
 };
 
 }  // namespace syzygy::dropped

@@ -73,7 +73,11 @@ class TableRestore {
 
  private:
   Result<void> check() {
-    SYZYGY_TRY(fills_existing_ ? check_existing() : check_new());
+    const auto found = SYZYGY_TRY(session_.read("find the table", "select " + table_named(sql_)));
+    const bool exists = !found.front().front().empty();
+    if (!exists) filler_.forget_filled();
+    fills_existing_ = options_.into_existing || filler_.is_filled();
+    SYZYGY_TRY(fills_existing_ ? check_existing() : check_new(exists));
     const LiveTable* const table = fills_existing_ ? &table_ : nullptr;
     rows_.emplace(copy_, table, SYZYGY_TRY(references_of(session_, copies_, copy_, table, name_ == copy_.table)));
     return {};
@@ -150,9 +154,8 @@ class TableRestore {
     return "To restore the rows beside it, pass --as " + for_shell(name_ + "_before");
   }
 
-  Result<void> check_new() {
-    const auto taken = SYZYGY_TRY(session_.read("find the table", "select " + table_named(sql_)));
-    if (!taken.front().front().empty()) {
+  Result<void> check_new(bool exists) {
+    if (exists) {
       return refusal("RESTORE_EXISTS", escape_controls(sql_ +
                                                        " already exists. To add the rows to it, pass "
                                                        "--into-existing. " +
@@ -321,7 +324,7 @@ class TableRestore {
   const std::string name_ = options_.as.empty() ? copy_.table : options_.as;
   const std::string sql_ = migration::sql_name({migration::ObjectKind::kTable, copy_.schema, name_});
   Filler filler_{session_, copy_, {"", name_, options_.into_existing, "", 0}};
-  const bool fills_existing_ = options_.into_existing || filler_.is_filled();
+  bool fills_existing_ = false;
   LiveTable table_;  // that the batches write
   std::optional<KeptRows> rows_;
   std::vector<std::unique_ptr<TableRestore>> parents_;  // whose rows return in the same statement

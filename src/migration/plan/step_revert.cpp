@@ -14,7 +14,7 @@
 namespace syzygy::migration {
 namespace {
 
-std::vector<Action> actions_in(const planning::Read& read) {
+std::vector<Action> changes_in_step(const planning::Read& read) {
   std::vector<Action> actions;
   for (std::size_t i = 0; i < read.analyses.size(); ++i) {
     for (const Action& action : read.analyses[i].actions) {
@@ -65,6 +65,10 @@ std::optional<std::string> part_of_down(const planning::Read& down, const std::v
 Result<StepRevert> plan_step_revert(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& applied,
                                     const StepId& id, const PlanRequest& request) {
   StepRevert revert;
+  const auto is_pre_deploy = [&](const AppliedStep& row) {
+    return belongs_to(row.id, id) && row.stage == Stage::kPreDeploy;
+  };
+  if (std::ranges::none_of(applied, is_pre_deploy)) return revert;
   for (const AppliedStep& row : std::views::reverse(applied)) {
     const Migration* step = belongs_to(row.id, id) ? find_migration(migrations, row.id) : nullptr;
     if (step == nullptr || step->step == 0) continue;
@@ -75,7 +79,7 @@ Result<StepRevert> plan_step_revert(const std::vector<Migration>& migrations, co
     script.path = original.down ? original.down->path : step->up.path;
     script.text = undo.sql;
     if (!undo.obstacle.empty() || !undo.validations.empty()) {
-      const std::vector<Action> actions = actions_in(SYZYGY_TRY(planning::read_script(request, step->up)));
+      const std::vector<Action> actions = changes_in_step(SYZYGY_TRY(planning::read_script(request, step->up)));
       const bool has_replaced = std::ranges::any_of(actions, replaces_old_form);
       std::optional<std::string> sql;
       if (original.down && !has_replaced)
@@ -95,7 +99,7 @@ Result<StepRevert> plan_step_revert(const std::vector<Migration>& migrations, co
                                              {Stage::kPreDeploy, StageSource::kInverse, "reverts a post-deploy step"},
                                              PlanStage::kPreDeploy));
   }
-  return StepRevert{};
+  return revert;
 }
 
 }  // namespace syzygy::migration

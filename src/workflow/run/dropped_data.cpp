@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/join.h"
 #include "base/name.h"
@@ -10,6 +11,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
+#include "migration/sql/generated/validation.h"
 #include "workflow/daemon/calls.h"
 #include "workflow/run/rollback_advice.h"
 #include "workflow/text/suggested_command.h"
@@ -42,25 +44,32 @@ void remove_expired(const Context& context, dropped::CopySession& session, Clien
                         escape_controls(join_text(*removed, ", ")));
 }
 
-// "change" for the numbered files "change", "change_pre_deploy_2" and "change_post_deploy" of one split.
-std::string name_before_split(const migration::Migration& file) {
-  return file.name.substr(0, std::min(file.name.rfind("_pre_deploy"), file.name.rfind("_post_deploy")));
+bool drops_column(const migration::PlannedStep& step) {
+  return std::ranges::any_of(step.analyses.distinct(), [](const migration::Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::DropColumn>);
+  });
 }
 
-// By the steps that precede this one in its steps file, or in the numbered files of the same split.
+// By the steps that precede this one. Numbered files do not say where their split began, so only a verification counts
+// that the step itself relies on.
 std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Migration>& directory,
                                                  const migration::Migration& step) {
   const auto is_earlier_step = [&](const migration::Migration& other) {
     if (step.step > 0) return other.steps_file == step.steps_file;
-    return name_before_split(step) != step.name && name_before_split(other) == name_before_split(step);
+    return step.up.text.contains("_verify") && other.up.text.contains("syzygy");
   };
   std::vector<migration::Statement> statements;
   for (const migration::Migration* later = &step; later != directory.data() && is_earlier_step(*(later - 1)); --later) {
     const auto read = migration::statements_of(migration::Dialect::kPostgres, (later - 1)->up);
     if (!read) return {};
     statements.insert(statements.begin(), read->begin(), read->end());
-    if (step.step == 0 && (later - 1)->name == name_before_split(step)) break;
   }
+  std::erase_if(statements, [&](const migration::Statement& statement) {
+    const auto validation = step.step > 0 ? std::nullopt : migration::read_validation(statement.text);
+    if (!validation) return false;
+    const std::string& name = validation->name;
+    return !step.up.text.contains(name.starts_with('"') ? name.substr(1, name.size() - 2) : name);
+  });
   return migration::moved_columns(statements);
 }
 
@@ -70,7 +79,6 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
   const auto copies = dropped::list_copies(session);
   const auto snapshot = migrations.target().snapshot();
   if (!copies || !snapshot) return;
-  // A column may refer to the rows of a table.
   std::vector<const dropped::Copy*> offered;
   for (const dropped::Copy& copy : *copies) {
     const auto is_its_step = [&](const history::AppliedRow& row) {
@@ -81,14 +89,18 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
         std::ranges::none_of(snapshot->applied, is_its_step))
       offered.push_back(&copy);
   }
-  std::ranges::stable_sort(offered, {}, &dropped::Copy::has_lost_columns);
+  // Tables come first, because a column may refer to their rows.
+  std::ranges::sort(offered, {}, [](const dropped::Copy* one) { return std::pair(one->has_lost_columns(), one); });
   for (const dropped::Copy* const one : offered) {
     const dropped::Copy& copy = *one;
     std::vector<std::string> arguments{escape_controls(dropped::shortest_name(*copies, copy))};
-    if (copy.loss != "replace" && (!copy.has_lost_columns() || copy.key)) {
+    const bool is_computed = copy.loss == "replace" || (copy.loss == "convert" && copy.casts.empty());
+    if (!is_computed && (!copy.has_lost_columns() || copy.key)) {
       arguments.emplace_back("--into-existing");
     } else {
-      arguments.insert(arguments.end(), {"--as", escape_controls(copy.table) + "_before"});
+      const dropped::KeptColumn* const column = copy.only_column();
+      arguments.insert(arguments.end(),
+                       {"--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"});
     }
     context.reporter.info(
         "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
@@ -107,12 +119,13 @@ std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
   if (config.keep_dropped.count() == 0 || !plan.first_deployment_reason.empty() || snapshot.is_of_empty_database())
     return modes;
   const migration::DirectoryOrder order(directory);
-  for (const Step& step : plan.plan.steps) {
+  for (const migration::PlannedStep& planned : plan.steps) {
+    const Step& step = planned.step;
     const migration::Migration* file = order.find(step.id);
     applier::KeepOptions& keep = modes[step.id] = {applier::KeepMode::kCopy};
     if (file == nullptr || dialect_of(config) != migration::Dialect::kPostgres) continue;
     if (wants_no_copy(*file, step.direction)) keep.mode = applier::KeepMode::kErase;
-    if (step.direction == Direction::kUp && step.atomic) keep.moved = moved_before(directory, *file);
+    if (step.direction == Direction::kUp && drops_column(planned)) keep.moved = moved_before(directory, *file);
   }
   return modes;
 }

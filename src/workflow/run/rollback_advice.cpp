@@ -20,11 +20,10 @@ bool is_known_to_be_unpaused(const Context& context, Client& client) {
   return seen && !seen->target().has_paused();
 }
 
-std::string obstacle_text(const Config& config, const StepId& id, const migration::StepRevert& revert) {
+std::string revert_obstacle_text(const Config& config, const StepId& id, const migration::StepRevert& revert) {
   const std::string text =
       "migration " + id.value + " cannot be reverted while a release that contains it is running: " + revert.obstacle;
-  if (revert.has_replaced)
-    return text + ". The previous release cannot use this schema, so fix forward, with a new release";
+  if (revert.has_replaced) return text + ". Instead of rolling back, fix forward with a new release";
   return text + ". To bring back a table or column without a revert, run: " +
          migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), {"NAME"});
 }
@@ -47,7 +46,8 @@ void advise_before_revert(const Context& context, Migrations& migrations, Client
     if (!is_in_revert_range(config, row.id)) continue;
     const auto revert = migration::plan_step_revert(migrations.directory(), applied, row.id, plan_request(config));
     if (!revert) return;
-    if (!revert->obstacle.empty()) return context.reporter.warn(sanitize_line(obstacle_text(config, row.id, *revert)));
+    if (!revert->obstacle.empty())
+      return context.reporter.warn(sanitize_line(revert_obstacle_text(config, row.id, *revert)));
     has_pre_deploy = has_pre_deploy || row.stage == Stage::kPreDeploy;
     has_post_deploy = has_post_deploy || row.stage == Stage::kPostDeploy || !revert->steps.empty();
   }

@@ -131,7 +131,7 @@ class DroppedTest(OnlineTest):
 
         def run_program(said, command):
             url = f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{self.shop.database}"
-            words = shlex.split(re.search(f"run: syzygy ({command}.*)", said)[1].replace("URL", url))
+            words = shlex.split(re.search(f"run: syzygy ({command}.*)", said)[1].replace("URL", url).replace("...", "test"))
             subprocess.run([os.environ["SYZYGY"], *words], check=True, env={**os.environ, "SYZYGY_DAEMON": self.daemon.grpc})
 
         schedule("--deployed")

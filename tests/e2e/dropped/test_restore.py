@@ -84,7 +84,7 @@ class Columns(DroppedTest):
         self.migrate(USERS)
         self.migrate(DROP_FAX)
         self.sql(
-            "ALTER TABLE users ADD fax text DEFAULT now()::text, ADD b text DEFAULT random()::text; UPDATE users SET fax = 'new' WHERE id = 3"
+            "ALTER TABLE users ADD b text DEFAULT random()::text; ALTER TABLE users ADD fax text DEFAULT now()::text; UPDATE users SET fax = 'new' WHERE id = 3"
         )
         self.restore("users.fax", "--into-existing", code=REFUSED, said=["that the column's default gave", "--overwrite"])
         self.restore("users.fax", "--into-existing", "--overwrite", said=["and stay: 1"])

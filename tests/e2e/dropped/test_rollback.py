@@ -10,12 +10,12 @@ from ..support.regions import REGIONS, Shop
 from ..support.site import CliTest
 
 USERS = "CREATE TABLE users (id int PRIMARY KEY, fax text NOT NULL); INSERT INTO users VALUES (1, '555');"
-DROP_FAX = """ALTER TABLE users ADD email text;
+DROP_FAX = """ALTER TABLE users ADD visits bigint;
 ALTER TABLE users DROP fax;
 -- syzygy:down
 ALTER TABLE users ADD fax text NOT NULL DEFAULT '';
 ALTER TABLE users ALTER fax DROP DEFAULT;
-ALTER TABLE users DROP email;
+ALTER TABLE users DROP visits;
 """
 RENAME = "ALTER TABLE users RENAME fax TO telefax;\n-- syzygy:down\nALTER TABLE users RENAME telefax TO fax;\n"
 
@@ -27,7 +27,8 @@ class Rollback(CliTest):
         return ended.out + ended.err
 
     def type(self, said, command):
-        return self.cli("v2", *shlex.split(re.search(f"run: syzygy ({command}.*)", said)[1]))
+        words = shlex.split(re.search(f"run: syzygy ({command}.*)", said)[1])
+        return self.cli("v2", *({"...": "test", "$DATABASE_URL": self.shop.site.database}.get(word, word) for word in words))
 
     def sql(self, statement):
         with psycopg.connect(self.shop.site.database, autocommit=True) as connection:
@@ -58,7 +59,7 @@ class Rollback(CliTest):
         waited = self.shop.run("eu", "v2", "migrate", "--revert-to", "0001", "--timeout", "1ms").err
         self.type(waited, "presence gate --pause")
         reverted = self.type(waited, "migrate")
-        self.sql("INSERT INTO users (id, email) VALUES (2, 'new')")
+        self.sql("INSERT INTO users (id, visits) VALUES (2, 7)")
         restored = self.type(reverted, "dropped restore")
         self.assertIn("0 reverted", self.type(waited, "migrate"))
 
@@ -66,7 +67,7 @@ class Rollback(CliTest):
         self.cli("v1", "migrate", "--pre-deploy")
         self.shop.instance("eu", "v1")
         self.sql(restored.partition("this script:")[2].partition("COMMIT;")[0] + "COMMIT")
-        self.assertEqual(self.sql("SELECT id, fax, email FROM users ORDER BY id"), [(1, "555", None), (2, "", "new")])
+        self.assertEqual(self.sql("SELECT id, fax, visits FROM users ORDER BY id"), [(1, "555", None), (2, "", 7)])
         self.type(restored, "presence gate --resume")
 
     def test_the_drop_can_run_again(self):

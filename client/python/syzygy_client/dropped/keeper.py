@@ -126,10 +126,11 @@ class Keeper:
             if self._has_store() and not self._options.get("fake"):
                 with self._store.transaction():
                     found = self._store.restorable(str(reverted))
-        for name, _ in found:
+        for name, _, is_computed in found:
+            how = "--as NEW_NAME" if is_computed else "--into-existing"
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
-                f"syzygy dropped restore {shlex.quote(printable(name))} --into-existing --database URL"
+                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL"
             )
 
     def advise_on_revert(self, is_pre_deploy: bool) -> None:

@@ -41,6 +41,7 @@ class Taken(NamedTuple):
 class Restorable(NamedTuple):
     name: str  # as ``syzygy dropped restore`` takes it
     is_column: bool
+    is_computed: bool  # by a conversion that is more than a cast
 
 
 class Store:
@@ -114,8 +115,9 @@ class Store:
         for description in (json.loads(text) for (text,) in rows):
             table = description["table"] if description["schema"] == "public" else f"{description['schema']}.{description['table']}"
             names = [f"{table}.{column['name']}" for column in description["columns"] if column["is_lost"]]
+            is_computed = description["loss"] == "convert" and "casts" not in description
             if not description.get("moves") and not description.get("restored"):
-                found.update(Restorable(name, bool(names)) for name in names or [table])
+                found.update(Restorable(name, bool(names), is_computed) for name in names or [table])
         return sorted(found, key=lambda one: (one.is_column, one.name))
 
     def has_expired(self) -> bool:
