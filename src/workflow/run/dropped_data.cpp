@@ -105,7 +105,8 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
     context.reporter.info(
         "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
         escape_controls(migration::migration_id(StepId{copy.migration}).value) +
-        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments));
+        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments) +
+        command_flags(config).target);  // for the commands that it suggests in turn
   }
 }
 

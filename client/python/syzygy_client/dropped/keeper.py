@@ -130,7 +130,7 @@ class Keeper:
             how = "--as NEW_NAME" if is_computed else "--into-existing"
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
-                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL"
+                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL{self._target_flag()}"
             )
 
     def advise_on_revert(self, is_pre_deploy: bool) -> None:
@@ -141,10 +141,9 @@ class Keeper:
         self._has_advised = True
         with suppress(Trouble, SyzygyError):
             if not self._is_gate_paused():
-                target = shlex.quote(rounds.target(self._connection.alias))
                 self._warn(
                     "a scheduled run of the newer release would apply the reverted migrations again. To prevent that, run: "
-                    f'syzygy presence gate --pause --reason "..." --target {target}'
+                    f'syzygy presence gate --pause --reason "..."{self._target_flag()}'
                 )
         if not is_pre_deploy and not options.get("ignore_gate"):
             self._say(
@@ -186,6 +185,9 @@ class Keeper:
                 self._say(f"removed the expired cop{'y' if len(removed) == 1 else 'ies'} {problems.listed(removed)}")
         except (DatabaseError, InterfaceError, Trouble, SyzygyError) as error:
             self._warn(f"could not remove the expired copies of dropped data: {_why(error)}. A later migrate removes them")
+
+    def _target_flag(self) -> str:
+        return f" --target {shlex.quote(self._rounds.target(self._connection.alias))}" if self._rounds else ""
 
     def _is_gate_paused(self) -> bool:
         """Without a party, this process takes part in no round, and the project may have no daemon."""
