@@ -86,7 +86,7 @@ class LossyTest(ReverseTest):
         self.execute("UPDATE items SET cents = 750 WHERE id = 1")
         said = self.migrate("--post-deploy", "--keep-dropped", "1d")
         self.assertEqual(re.findall(r"kept a copy of (\S+)", said), ["items.price"])
-        restored = syzygy("dropped", "restore", "items.price", "--database", self.project.database)
+        restored = syzygy("dropped", "restore", "items.price", "--allow-outdated", "--database", self.project.database)
         self.assertEqual(restored.code, 0, restored.err)
         self.assertEqual(self.values("price"), [7, 20])
 
