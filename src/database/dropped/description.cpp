@@ -16,6 +16,7 @@ class DescriptionFields {
       : object_(value == nullptr ? nullptr : value->if_object()) {}
 
   explicit operator bool() const { return object_ != nullptr; }
+  [[nodiscard]] bool has(const char* key) const { return find(key) != nullptr; }
   [[nodiscard]] DescriptionFields object(const char* key) const { return DescriptionFields(find(key)); }
   [[nodiscard]] std::string text(const char* key) const { return text_of(find(key)); }
   [[nodiscard]] std::int64_t number(const char* key) const { return number_of(find(key)); }
@@ -54,7 +55,18 @@ KeptGrant read_grant(const boost::json::value* value) {
 
 KeptDefinition read_definition(const boost::json::value* value) {
   const DescriptionFields one(value);
-  return {one.text("name"), one.text("definition"), one.text("table"), one.flag("is_unique")};
+  return {one.text("name"), one.text("definition"), one.text("table"), one.flag("is_unique"), one.text("tree")};
+}
+
+KeptView read_view(const boost::json::value* value) {
+  const DescriptionFields view(value);
+  return {view.text("name"),       view.text("bare_name"), view.text("kind"),
+          view.text("definition"), view.text("owner"),     view.list("grants", read_grant)};
+}
+
+KeptMove read_move(const boost::json::value* value) {
+  const DescriptionFields move(value);
+  return {move.text("from"), move.text("into"), move.text("value"), move.text("reverse"), move.flag("is_only_source")};
 }
 
 int read_column_number(const boost::json::value* value) {
@@ -111,6 +123,14 @@ void read_original(const DescriptionFields& fields, Copy& copy) {
   copy.constraints = fields.list("constraints", read_definition);
   copy.indexes = fields.list("indexes", read_definition);
   copy.triggers = fields.list("triggers", DescriptionFields::text_of);
+  copy.is_fully_described = fields.has("other_policies");
+  copy.other_policies = fields.list("other_policies", read_definition);
+  copy.replica_identity = fields.text("replica_identity");
+  copy.functions = fields.list("functions", read_definition);
+  copy.views = fields.list("views", read_view);
+  copy.publications = fields.list("publications", read_definition);
+  copy.moves = fields.list("moves", read_move);
+  copy.casts = fields.list("casts", DescriptionFields::text_of);
 }
 
 }  // namespace
@@ -134,6 +154,8 @@ const KeptColumn* Copy::only_column() const {
   const auto lost = std::ranges::find_if(columns, &KeptColumn::is_lost);
   return key && lost != columns.end() ? &*lost : nullptr;
 }
+
+bool Copy::has_lost_columns() const { return std::ranges::any_of(columns, &KeptColumn::is_lost); }
 
 std::string Copy::name_of(std::string_view column_name) const {
   return (schema == "public" ? "" : schema + ".") + table + (column_name.empty() ? "" : "." + std::string(column_name));

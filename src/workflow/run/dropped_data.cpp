@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/join.h"
 #include "base/name.h"
@@ -10,7 +11,9 @@
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
+#include "migration/sql/generated/validation.h"
 #include "workflow/daemon/calls.h"
+#include "workflow/run/rollback_advice.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
@@ -41,20 +44,58 @@ void remove_expired(const Context& context, dropped::CopySession& session, Clien
                         escape_controls(join_text(*removed, ", ")));
 }
 
-// A down migration brings back a table or column, but not its values.
-void offer_restores(const Context& context, dropped::CopySession& session) {
+bool drops_column(const migration::PlannedStep& step) {
+  return std::ranges::any_of(step.analyses.distinct(), [](const migration::Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::DropColumn>);
+  });
+}
+
+// By the steps that precede this one. Numbered files do not say where their split began, so only a verification counts
+// that the step itself relies on.
+std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Migration>& directory,
+                                                 const migration::Migration& step) {
+  const auto is_earlier_step = [&](const migration::Migration& other) {
+    if (step.step > 0) return other.steps_file == step.steps_file;
+    return step.up.text.contains("_verify") && other.up.text.contains("syzygy");
+  };
+  std::vector<migration::Statement> statements;
+  for (const migration::Migration* later = &step; later != directory.data() && is_earlier_step(*(later - 1)); --later) {
+    const auto read = migration::statements_of(migration::Dialect::kPostgres, (later - 1)->up);
+    if (!read) return {};
+    statements.insert(statements.begin(), read->begin(), read->end());
+  }
+  std::erase_if(statements, [&](const migration::Statement& statement) {
+    const auto validation = step.step > 0 ? std::nullopt : migration::read_validation(statement.text);
+    if (!validation) return false;
+    const std::string& name = validation->name;
+    return !step.up.text.contains(name.starts_with('"') ? name.substr(1, name.size() - 2) : name);
+  });
+  return migration::moved_columns(statements);
+}
+
+// A down migration brings back a table or column, but not its values. Those of a moved column it has to move back.
+void offer_restores(const Context& context, Migrations& migrations, dropped::CopySession& session) {
   const Config& config = context.config;
   const auto copies = dropped::list_copies(session);
-  if (!copies) return;
+  const auto snapshot = migrations.target().snapshot();
+  if (!copies || !snapshot) return;
+  std::vector<const dropped::Copy*> offered;
   for (const dropped::Copy& copy : *copies) {
-    const bool is_reverted = config.revert_to == "zero" ||
-                             compare_ids(migration::migration_id(StepId{copy.migration}).value, config.revert_to) > 0;
-    if (copy.application != config.application || copy.by_revert || copy.state != dropped::Copy::State::kKept ||
-        !is_reverted)
-      continue;
+    const auto is_its_step = [&](const history::AppliedRow& row) {
+      return same_id(row.step.id, StepId{copy.migration});
+    };
+    if (copy.application == config.application && !copy.by_revert && copy.state == dropped::Copy::State::kKept &&
+        copy.moves.empty() && is_in_revert_range(config, StepId{copy.migration}) &&
+        std::ranges::none_of(snapshot->applied, is_its_step))
+      offered.push_back(&copy);
+  }
+  // Tables come first, because a column may refer to their rows.
+  std::ranges::sort(offered, {}, [](const dropped::Copy* one) { return std::pair(one->has_lost_columns(), one); });
+  for (const dropped::Copy* const one : offered) {
+    const dropped::Copy& copy = *one;
     std::vector<std::string> arguments{escape_controls(dropped::shortest_name(*copies, copy))};
-    const bool is_whole_table = std::ranges::none_of(copy.columns, &dropped::KeptColumn::is_lost);
-    if (copy.loss != "convert" && copy.loss != "replace" && (is_whole_table || copy.key)) {
+    const bool is_computed = copy.loss == "replace" || (copy.loss == "convert" && copy.casts.empty());
+    if (!is_computed && (!copy.has_lost_columns() || copy.key)) {
       arguments.emplace_back("--into-existing");
     } else {
       const dropped::KeptColumn* const column = copy.only_column();
@@ -64,24 +105,28 @@ void offer_restores(const Context& context, dropped::CopySession& session) {
     context.reporter.info(
         "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
         escape_controls(migration::migration_id(StepId{copy.migration}).value) +
-        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments));
+        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments) +
+        command_flags(config).target);  // for the commands that it suggests in turn
   }
 }
 
 }  // namespace
 
-std::map<StepId, applier::KeepMode> keep_modes(const Config& config, const std::vector<migration::Migration>& directory,
-                                               const migration::MigrationPlan& plan,
-                                               const history::Snapshot& snapshot) {
-  std::map<StepId, applier::KeepMode> modes;
+std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
+                                                  const std::vector<migration::Migration>& directory,
+                                                  const migration::MigrationPlan& plan,
+                                                  const history::Snapshot& snapshot) {
+  std::map<StepId, applier::KeepOptions> modes;
   if (config.keep_dropped.count() == 0 || !plan.first_deployment_reason.empty() || snapshot.is_of_empty_database())
     return modes;
   const migration::DirectoryOrder order(directory);
-  for (const Step& step : plan.plan.steps) {
+  for (const migration::PlannedStep& planned : plan.steps) {
+    const Step& step = planned.step;
     const migration::Migration* file = order.find(step.id);
-    const bool erases =
-        file != nullptr && dialect_of(config) == migration::Dialect::kPostgres && wants_no_copy(*file, step.direction);
-    modes[step.id] = erases ? applier::KeepMode::kErase : applier::KeepMode::kCopy;
+    applier::KeepOptions& keep = modes[step.id] = {applier::KeepMode::kCopy};
+    if (file == nullptr || dialect_of(config) != migration::Dialect::kPostgres) continue;
+    if (wants_no_copy(*file, step.direction)) keep.mode = applier::KeepMode::kErase;
+    if (step.direction == Direction::kUp && drops_column(planned)) keep.moved = moved_before(directory, *file);
   }
   return modes;
 }
@@ -94,8 +139,9 @@ std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migration
   const auto modes = keep_modes(config, migrations.directory(), rest->plan, rest->snapshot);
   for (const migration::PlannedStep& step : rest->plan.steps) {
     const auto mode = modes.find(step.step.id);
-    if (mode == modes.end() || mode->second != applier::KeepMode::kCopy) continue;
-    if (auto found = migrations.target().foresee_copies(step)) std::ranges::move(*found, std::back_inserter(warnings));
+    if (mode == modes.end() || mode->second.mode != applier::KeepMode::kCopy) continue;
+    if (auto found = migrations.target().foresee_copies(step, mode->second))
+      std::ranges::move(*found, std::back_inserter(warnings));
   }
   return warnings;
 }
@@ -113,7 +159,7 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   auto session = dropped::CopySession::open(config.database, std::move(options));
   if (!session) return;
   if (config.revert_to.empty()) return remove_expired(context, *session, client);
-  if (ended.exit_code == kExitOk) offer_restores(context, *session);
+  if (ended.exit_code == kExitOk) offer_restores(context, migrations, *session);
 }
 
 }  // namespace syzygy::workflow
