@@ -1,6 +1,6 @@
 // The description of a copy of dropped data, which anyone who owns the copy can edit.
-#include "dropped/definitions.h"
 #include "dropped/lookup.h"
+#include "dropped/references.h"
 #include "target.h"
 
 namespace syzygy::fuzz {
@@ -10,9 +10,10 @@ SYZYGY_FUZZ_TARGET(copy_description) {
   if (!copy) return;
   require(!copy->key || copy->key_columns().size() == copy->key->columns.size(), "a key has only columns of the copy");
   require(!copy->objects().empty(), "a copy is of something");
-  require(dropped::remaining_definitions(*copy, {}).size() ==
-              copy->indexes.size() + copy->constraints.size() + copy->triggers.size(),
-          "every definition is listed");
+  for (const dropped::KeptDefinition& constraint : copy->constraints) {
+    const auto reference = dropped::reference_of(constraint);
+    require(!reference || !reference->columns.empty(), "a foreign key has columns", input);
+  }
   copy->name = "copy";
   const std::vector<dropped::Copy> copies{*copy};
   const auto chosen =
