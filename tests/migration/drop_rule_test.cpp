@@ -271,6 +271,9 @@ TEST(DropRule, ErasingWhatWasCopiedCountsAsADrop) {
   EXPECT_THAT(asked({copy, post("UPDATE users SET fax = NULL")}), HasSubstr("overwrites column fax of table users"));
   EXPECT_THAT(asked({copy, post("DELETE FROM users WHERE active")}), HasSubstr("deletes rows of table users"));
   EXPECT_THAT(asked({copy, post("TRUNCATE users")}), HasSubstr("deletes rows of table users"));
+  EXPECT_THAT(asked({copy, post("ALTER TABLE users ALTER fax TYPE int USING NULL")}),
+              HasSubstr("overwrites column fax"));
+  EXPECT_EQ(asked({copy, post("ALTER TABLE users ALTER fax TYPE int USING length(fax)")}), "");
   EXPECT_THAT(asked({copy, post("DO $$ DECLARE s text := 'UPDATE users SET fax = NULL'; BEGIN EXECUTE s; END $$")}),
               HasSubstr("overwrites column fax"));
   const std::string fired =
@@ -292,6 +295,8 @@ TEST(DropRule, ExemptsACopyIntoATableThatTheDropsTransactionCreates) {
   EXPECT_EQ(asked({post("CREATE TABLE kept (LIKE notes); INSERT INTO kept TABLE notes; DROP TABLE notes")}), "");
   EXPECT_THAT(asked({post("CREATE TABLE kept AS SELECT feeling FROM users; DROP TYPE mood CASCADE")}),
               HasSubstr("drops column feeling"));
+  EXPECT_THAT(asked({post(archive + "INSERT INTO contacts TABLE kept; ALTER TABLE users DROP fax")}),
+              HasSubstr("to write table contacts"));
   EXPECT_THAT(asked({post(archive), kDropOfFax}), HasSubstr("to write table kept"));
   EXPECT_THAT(asked({"-- syzygy:no-transaction\n" + post(archive + "ALTER TABLE users DROP fax")}),
               HasSubstr("to write table kept"));

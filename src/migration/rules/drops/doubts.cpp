@@ -68,18 +68,20 @@ bool Judge::outlasts_release(HolderId id) const {
   return !holder(id).dropped && !table.dropped && !table.is_temporary;
 }
 
-// Values may pass through a table or column that is dropped too.
+// Values may pass through a table or column that is dropped too, or through what would otherwise be an archive.
 std::optional<HolderId> Judge::destination_of(const Flow& flow, HolderId source, std::set<HolderId>& seen) const {
   const HolderId target = holder(flow.target).became.value_or(flow.target);
   if (target == source || holder(target).table == source || !seen.insert(target).second) return std::nullopt;
-  if (outlasts_release(target)) return target;
+  const std::optional<Site>& created = holder(holder(target).table).added;
+  const bool lasts = outlasts_release(target);
+  if (lasts && (!created || created->transaction != flow.site.transaction)) return target;
   for (const std::size_t index : entries_of(trace_.readers, holder(target).table)) {
     const Flow& next = trace_.flows[index];
-    // An INSERT has a table as its target, and fills any of its columns.
+    if (lasts && (next.by_trigger || next.site.transaction != flow.site.transaction)) continue;
     if (next.site.order < flow.site.order || next.kind == Kind::kDelete || !trace_.reads(next.all, target)) continue;
     if (const auto destination = destination_of(next, source, seen)) return destination;
   }
-  return std::nullopt;
+  return lasts ? std::optional(target) : std::nullopt;
 }
 
 const std::vector<Judge::Copy>& Judge::copies_of(HolderId source) {

@@ -19,7 +19,8 @@ namespace {
 
 bool may_remove_values(const Action& action) {
   const ObjectKind kind = action.object.kind;
-  return action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::Call, op::HiddenCode>() ||
+  return action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::AlterColumnType, op::Call,
+                   op::HiddenCode>() ||
          (action.is<op::Drop>() && (kind == ObjectKind::kTable || action.cascade));
 }
 

@@ -378,7 +378,8 @@ class Tracer {
   void apply(const RowWrite& write, HolderId table, const Action& action = {}) {
     const HolderId target = flows_.add(write, code(), table, site_, of_split_);
     if (write.kind == RowWrite::Kind::kDelete) note_erasure(Removal::Kind::kDelete, target, action);
-    if (write.kind == RowWrite::Kind::kUpdate && !write.is_touch)
+    const bool discards = write.kind == RowWrite::Kind::kConvert && !write.value.columns.contains(write.column);
+    if (discards || (write.kind == RowWrite::Kind::kUpdate && !write.is_touch))
       note_erasure(Removal::Kind::kOverwrite, target, action);
   }
 
