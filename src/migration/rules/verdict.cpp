@@ -288,17 +288,22 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
 // What a migration's objections would be in each stage.
 using ByStage = std::map<Stage, std::vector<Objection>>;
 
+// `with_unavoidable` adds the failures of a release that are the same in either stage.
 // REQUIRES: `indexes` are ascending, and pending.
 std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
-                                          std::span<const std::size_t> indexes, VerdictOptions options) {
+                                          std::span<const std::size_t> indexes, VerdictOptions options,
+                                          bool with_unavoidable = false) {
   std::map<std::size_t, ByStage> outcomes;
   if (indexes.empty()) return outcomes;
   for (const Stage stage : {Stage::kPreDeploy, Stage::kPostDeploy}) {
     for (const std::size_t index : indexes) options.stages.overrides[migrations[index].id.value] = stage;
     auto judged = judge_each(migrations, pending, options, indexes);
     for (const std::size_t index : indexes) {
-      keep_only_losses(judged[index].objections);
-      outcomes[index][stage] = std::move(judged[index].objections);
+      std::vector<Objection>& objections = outcomes[index][stage] = std::move(judged[index].objections);
+      for (Objection& one : judged[index].others) {
+        if (with_unavoidable && one.consequence == Consequence::kFailsRelease) objections.push_back(std::move(one));
+      }
+      keep_only_losses(objections);
     }
   }
   return outcomes;
@@ -415,7 +420,7 @@ std::string consequences_of_markers(const std::vector<Migration>& migrations, st
   if (migrations[index].up.stage) return {};
   std::vector<bool> pending(migrations.size());
   pending[index] = true;
-  return consequences(try_stages(migrations, pending, {&index, 1}, options).at(index), false);
+  return consequences(try_stages(migrations, pending, {&index, 1}, options, true).at(index), false);
 }
 
 std::string ignore_advice(const Objection& objection) {
