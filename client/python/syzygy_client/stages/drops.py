@@ -51,14 +51,21 @@ def doubt_about(drop: Change, release: Release, history: History) -> Optional[Do
 
 def names(run: Run, stored: Stored) -> bool:
     """Whether the code names the table, and also the column if it is one."""
-    return run.code.names_table(stored.table.names) and (stored.parent is None or run.code.names_column(stored.names))
+    return _names_table(run, stored) and (stored.parent is None or run.code.names_column(stored.names))
+
+
+def _names_table(run: Run, stored: Stored) -> bool:
+    """In a package's Python code only models count: a variable is named like a table of the project by chance."""
+    if run.code.classes and is_third_party(run.at.key[0]):
+        return not run.code.classes.isdisjoint(stored.table.names)
+    return run.code.names_table(stored.table.names)
 
 
 def _may_read(run: Run, drop: Change) -> bool:
     app, reach = run.at.key[0], run.code.reach
     if reach is Reach.NOTHING:
         return names(run, drop.stored)
-    return app == drop.at.key[0] or run.code.names_table(drop.stored.table.names) or (reach is Reach.EVERYTHING and not is_third_party(app))
+    return app == drop.at.key[0] or _names_table(run, drop.stored) or (reach is Reach.EVERYTHING and not is_third_party(app))
 
 
 def _is_outdated_copy(run: Run, stored: Stored, release: Release) -> bool:
