@@ -121,7 +121,7 @@ class Abandon(StepsTest):
     def test_a_correction_may_need_an_answer(self):
         project = self.started()
         begun = "ALTER TABLE users ADD COLUMN active boolean;\n" + INDEX
-        drop = "ALTER TABLE users DROP COLUMN age;\n"
+        drop = "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN age;\n"
         self.split(project, begun + drop)
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
         self.split(project, begun + "UPDATE users SET name = age;\n" + drop, *LATE)

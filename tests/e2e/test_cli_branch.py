@@ -45,8 +45,14 @@ class Branch(unittest.TestCase):
 class SplitSinceTest(Branch):
     def setUp(self):
         super().setUp()
-        self.write("m/0002_users.sql", "ALTER TABLE users ADD born date;\nALTER TABLE users DROP email;\n")
-        self.write("m/0003_teams.sql", "ALTER TABLE teams ADD size int;\nALTER TABLE teams DROP name;\n")
+        self.write(
+            "m/0002_users.sql",
+            "ALTER TABLE users ADD born date;\n-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP email;\n",
+        )
+        self.write(
+            "m/0003_teams.sql",
+            "ALTER TABLE teams ADD size int;\n-- syzygy:ignore dropped-data because it is unused\nALTER TABLE teams DROP name;\n",
+        )
 
     def test_one_command_splits_every_file(self):
         before = self.files()

@@ -288,7 +288,8 @@ class Formats(CliTest):
         site = self.project(
             {
                 "0000_tents.sql": "CREATE TABLE tents (id int, size text);",
-                "0001_beds.sql": "ALTER TABLE tents ADD a int;--> statement-breakpoint\nALTER TABLE tents DROP size;--> statement-breakpoint\n"
+                "0001_beds.sql": "ALTER TABLE tents ADD a int;--> statement-breakpoint\n"
+                "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE tents DROP size;--> statement-breakpoint\n"
                 "ALTER TABLE tents ADD b int;",
                 "meta/_journal.json": json.dumps({"entries": entries}),
             }

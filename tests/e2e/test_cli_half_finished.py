@@ -16,7 +16,8 @@ LOCAL = ("migrate", "--local")
 LATE = ("--stage", "post_deploy")
 REASON = ("--reason", "test")
 ADD = "ALTER TABLE users ADD COLUMN nick int;\n"
-DROP = "ALTER TABLE users DROP COLUMN age;\n"
+UNUSED = "-- syzygy:ignore dropped-data because it is unused\n"
+DROP = UNUSED + "ALTER TABLE users DROP COLUMN age;\n"
 GOOSE = "-- +goose Up\n"
 
 
@@ -154,10 +155,10 @@ class Corrections(HalfFinishedTest):
         self.ends(0, project.run(*LOCAL, "--revert-to", "0001"), "1 reverted")
 
     def test_accept_is_advised_where_abandon_would_refuse(self):
-        project = self.halfway(ADD + "ALTER TABLE users DROP COLUMN fax;\n")
+        project = self.halfway(ADD + UNUSED + "ALTER TABLE users DROP COLUMN fax;\n")
         commit(project)
         project.sql("UPDATE users SET nick = 7")
-        self.split(project, ADD + "ALTER TABLE users DROP COLUMN name;\n")
+        self.split(project, ADD + UNUSED + "ALTER TABLE users DROP COLUMN name;\n")
         refused = self.ends(65, project.run(*LOCAL), "cannot be taken back", "remove from it what must not run")
         self.assertNotIn("syzygy abandon", refused.err)
         self.ends(65, project.run("history", "accept", "0002", *REASON), "would skip")

@@ -155,7 +155,7 @@ class Migrate(ProjectTest):
         project.site.write(m0002_glad=change.format("glad"))
         self.ends(0, project.run("lint"))
         self.ends(0, project.run(*LOCAL, "--pre-deploy"), "1 applied")
-        project.site.write(m0003_sad=change.format("sad") + "ALTER TABLE users DROP COLUMN fax;\n")
+        project.site.write(m0003_sad=change.format("sad") + "-- syzygy:ignore dropped-data because unused\nALTER TABLE users DROP fax;\n")
         self.ends(0, project.run("split", "migrations/0003_sad.sql"))
         self.ends(0, project.run(*LOCAL, "--pre-deploy"), "1 deferred")
         self.assertEqual(project.sql("INSERT INTO users (fax) VALUES ('1') RETURNING glad::text, sad::text"), [("glad", "sad")])

@@ -16,6 +16,7 @@ PRICES = (
 )
 CENTS = "ALTER TABLE items ADD cents bigint;\nUPDATE items SET cents = price * 100;\n"
 DROP_PRICE = "ALTER TABLE items DROP price;\n"
+ONE_WAY = "-- syzygy:ignore one-way-copy because old code may lose a write to price or tax\n"
 DROP_CODE = "ALTER TABLE items DROP code;\n"
 UPSERT_BOTH = "INSERT INTO items (id, code, sku) VALUES (1, {}) ON CONFLICT (id) DO UPDATE SET code = excluded.code, sku = excluded.sku"
 ARCHIVE = "CREATE TABLE archive (LIKE items);\n"
@@ -62,7 +63,7 @@ class TypeChangeTest(ContractTest):
 
     def test_the_alternative_in_the_question_works(self):
         question = self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES)
-        self.pre_deploy(question.split("and split it: ")[1], base=PRICES)
+        self.pre_deploy(question.split("and split it: ")[1], "--reverse", "price = price_new / 100.0", base=PRICES)
         self.execute("INSERT INTO items (id, price) VALUES (3, 19.99); INSERT INTO items (id, price_new) VALUES (4, 1999)")
         self.assertEqual(self.finish("price_new"), [1000, 2000, 1999, 1999])
 
@@ -83,13 +84,13 @@ class TypeChangeTest(ContractTest):
 
 class FillTest(ContractTest):
     def test_a_dropped_input_wins_over_an_earlier_write_of_new_code(self):
-        self.pre_deploy(CENTS + DROP_PRICE, base=PRICES)
+        self.pre_deploy(CENTS + ONE_WAY + DROP_PRICE, base=PRICES)
         self.execute("UPDATE items SET cents = 1")
         self.execute("UPDATE items SET price = 7 WHERE id = 1; UPDATE items SET tax = 0, price = price")
         self.assertEqual(self.finish("cents"), [700, 1])
 
     def test_the_drop_may_be_in_a_later_file(self):
-        self.project.write(m0001_base=PRICES, m0002_change=CENTS, m0020_drop=DROP_PRICE)
+        self.project.write(m0001_base=PRICES, m0002_change=CENTS, m0020_drop=ONE_WAY + DROP_PRICE)
         self.assertEqual(self.try_split().code, 0)
         self.migrate("--to", "0001")
         self.migrate("--pre-deploy")
@@ -107,7 +108,7 @@ class FillTest(ContractTest):
         self.assertEqual(self.finish("cents"), [700, 2000])
 
     def test_an_upsert_of_every_column_keeps_a_null_of_new_code_unless_it_changes_the_input(self):
-        self.pre_deploy(CENTS + DROP_PRICE, base=PRICES)
+        self.pre_deploy(CENTS + ONE_WAY + DROP_PRICE, base=PRICES)
         self.execute("UPDATE items SET cents = NULL")
         self.execute(
             "INSERT INTO items (id, price, cents, cents_syzygy_state) SELECT id, price + id - 1, cents, cents_syzygy_state FROM items "
@@ -116,7 +117,7 @@ class FillTest(ContractTest):
         self.assertEqual(self.finish("cents"), [None, 2100])
 
     def test_a_stale_input_is_never_used(self):
-        self.pre_deploy(CENTS.replace("price *", "(price + tax) *") + "ALTER TABLE items DROP price, DROP tax;", base=PRICES)
+        self.pre_deploy(CENTS.replace("price *", "(price + tax) *") + ONE_WAY + "ALTER TABLE items DROP price, DROP tax;", base=PRICES)
         self.execute("UPDATE items SET cents = 1")
         with self.assertRaisesRegex(psycopg.errors.CheckViolation, "out of date"):
             self.execute("UPDATE items SET price = 7")
@@ -184,7 +185,10 @@ class StrictTest(ContractTest):
 
     def test_row_security_holds_until_the_drop(self):
         secured = ITEMS + "ALTER TABLE items ENABLE ROW LEVEL SECURITY;\n"
-        self.ship("ALTER TABLE items DISABLE ROW LEVEL SECURITY;\nCREATE TABLE other (id int);\nDROP TABLE items;\n", base=secured)
+        self.ship(
+            "ALTER TABLE items DISABLE ROW LEVEL SECURITY;\nCREATE TABLE other (id int);\n-- syzygy:ignore dropped-data because it is unused\nDROP TABLE items;\n",
+            base=secured,
+        )
         self.assertEqual(self.column("SELECT relrowsecurity FROM pg_class WHERE relname = 'items'"), [True])
         self.migrate("--post-deploy")
         self.assertEqual(self.column("SELECT to_regclass('items')"), [None])

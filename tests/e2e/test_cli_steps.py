@@ -294,7 +294,7 @@ class Gate(ShopTest):
         self.ends(0, self.pre_deploy("eu", "w2"), "2 applied, 2 deferred")
         self.shop.instance("eu", "w2")
         self.ends(0, self.shop.run("eu", "v1", "can-deploy"))
-        self.ends(86, self.shop.run("eu", "w2", "migrate", "--post-deploy", "--deployed", "--timeout", "1s"), "0002+step3")
+        self.ends(86, self.shop.run("eu", "w2", "migrate", "--post-deploy", "--deployed", "--timeout", "4s"), "0002+step3")
         self.stop(old)
         self.ends(0, self.shop.run("eu", "w2", "migrate", "--post-deploy", "--deployed"), "applied 0002+step4")
         self.assertNotEqual(self.shop.run("eu", "v1", "can-deploy").code, 0)

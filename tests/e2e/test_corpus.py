@@ -42,7 +42,8 @@ ROWS_FILES = {
         ALTER TABLE notes ENABLE ROW LEVEL SECURITY;""",
     "2_unsatisfied.up.sql": "ALTER TABLE teams ADD CONSTRAINT few CHECK (id < 10) ; ALTER TABLE teams ADD COLUMN size int;",
     "3_replace.up.sql": "ALTER TABLE teams DROP CONSTRAINT few;\nALTER TABLE teams DROP COLUMN seats, ADD COLUMN places int;",
-    "4_notes.up.sql": "ALTER TABLE notes ADD COLUMN pinned boolean NOT NULL DEFAULT false; ALTER TABLE notes DROP COLUMN legacy;"
+    "4_notes.up.sql": "ALTER TABLE notes ADD COLUMN pinned boolean NOT NULL DEFAULT false;\n"
+    "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE notes DROP COLUMN legacy;\n"
     "ALTER TABLE teams ADD COLUMN logo text;",
 }
 # What a faulty program does after each stage.

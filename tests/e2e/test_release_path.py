@@ -27,6 +27,7 @@ ALTER TABLE customers ADD COLUMN domain text;
 UPDATE customers SET domain = split_part(email, '@', 2);
 ALTER TABLE customers ALTER COLUMN domain SET NOT NULL;
 
+-- syzygy:ignore dropped-data because it is unused
 ALTER TABLE customers DROP COLUMN fax;
 """
 

@@ -72,6 +72,7 @@ def written_by_hand() -> list[Scenario]:
     file = f"{DIRECTORY}/0002_change.sql"
     daily = _with_change(
         "every command",
+        "-- syzygy:ignore dropped-data because it is unused\n"
         "ALTER TABLE orders DROP COLUMN note, ADD COLUMN größe integer NOT NULL;\nCREATE INDEX ON orders (total);\n",
         ["check"],
         ["lint", f"{ROOT}/{DIRECTORY}", "--output", "gitlab"],
@@ -86,6 +87,7 @@ def written_by_hand() -> list[Scenario]:
     withdrawn = Scenario("withdraw", daily.merged | daily.branch, {}, [["withdraw", "0002", "--reason", "see docs\\why"], ["check"]])
     sqlite = _with_change(
         "SQLite",
+        "-- syzygy:ignore dropped-data because it is unused\n"
         "ALTER TABLE orders DROP COLUMN note;\nALTER TABLE orders ADD COLUMN size integer NOT NULL DEFAULT 0;\n",
         ["lint"],
         ["split", file],

@@ -39,7 +39,7 @@ class FileCommands : public WithoutDaemon {
 
 TEST_F(FileCommands, CheckPutsEachMigrationIntoItsStage) {
   write("0002_phone", "ALTER TABLE users ADD COLUMN phone text;");
-  write("0003_fax", "ALTER TABLE users DROP COLUMN fax;");
+  write("0003_fax", "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN fax;");
   const CheckReport report = check();
   EXPECT_EQ(exit_code(report), kExitOk);
   EXPECT_THAT(report.before,

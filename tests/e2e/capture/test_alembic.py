@@ -102,7 +102,11 @@ class Capturing(AlembicTest):
         project.write(2, "both", 'op.drop_column("accounts", "fax")\nop.add_column("accounts", sa.Column("born", sa.Date))')
         self.assertIn("migration r2 has no file", self.capture(project, "--check", code=1).out)
         self.capture(project)
-        self.ends(0, project.syzygy("split", str(project.files("*both*")[0])))
+        (both,) = project.files("*both*")
+        self.ends(65, project.syzygy("split", str(both)), "-- syzygy:ignore dropped-data")
+        statement = "ALTER TABLE accounts DROP"
+        both.write_text(both.read_text().replace(statement, f"-- syzygy:ignore dropped-data because it is unused\n{statement}"))
+        self.ends(0, project.syzygy("split", str(both)))
         self.ends(0, project.syzygy("check"))
         self.capture(project, "--check")
 

@@ -42,7 +42,7 @@ class Moves(DroppedTest):
         self.move(MOVE("n", "wide", "bigint", "n"))
         self.move(MOVE("wide", "label", "text", "wide::text"), "--reverse", "wide = label::bigint")
         self.assertEqual(self.kept(), [])
-        self.move(MOVE("price", "euros", "numeric(10, 0)", "price"))
+        self.move(MOVE("price", "euros", "numeric(10, 0)", "price"), "--reverse", "price = euros")
         self.assertEqual(self.kept(), [("orders.price", 2)])
 
     def test_numbered_files_say_the_same(self):

@@ -11,6 +11,7 @@ from ..support.site import CliTest
 
 USERS = "CREATE TABLE users (id int PRIMARY KEY, fax text NOT NULL); INSERT INTO users VALUES (1, '555');"
 DROP_FAX = """ALTER TABLE users ADD visits bigint;
+-- syzygy:ignore dropped-data because visits does not replace it
 ALTER TABLE users DROP fax;
 -- syzygy:down
 ALTER TABLE users ADD fax text NOT NULL DEFAULT '';

@@ -31,6 +31,10 @@ def _alter(*commands: str) -> str:
     return "".join(f"ALTER TABLE items {command};\n" for command in commands)
 
 
+def _drop(column: Column) -> str:
+    return "-- syzygy:ignore dropped-data because it is unused\n" + _alter(f"DROP COLUMN {column.name}")
+
+
 def _other_type(column: Column) -> str:
     return "bigint" if column.type == "integer" else "integer"
 
@@ -74,12 +78,11 @@ def add(column: Column, number: int) -> Change:
 
 
 def replace(column: Column, number: int) -> Change:
-    """With the same type, it would be taken for a rename."""
-    return Change(_alter(f"ADD COLUMN n{number} {_other_type(column)} NOT NULL DEFAULT {number}", f"DROP COLUMN {column.name}"))
+    return Change(_alter(f"ADD COLUMN n{number} {_other_type(column)} NOT NULL DEFAULT {number}") + _drop(column))
 
 
 def index_and_drop(column: Column, number: int) -> Change:
-    return Change(f"CREATE INDEX i{number} ON items (id);\n" + _alter(f"DROP COLUMN {column.name}"))
+    return Change(f"CREATE INDEX i{number} ON items (id);\n" + _drop(column))
 
 
 # These have steps in both stages, so they stay half finished during a deployment.

@@ -127,7 +127,8 @@ class Team:
         return self.repository.new_migration(f"add_{column}", f"ALTER TABLE parcels ADD COLUMN {column} int{options};")
 
     def drop_column(self, column: str) -> None:
-        self.repository.new_migration(f"drop_{column}", f"ALTER TABLE parcels DROP COLUMN {column};")
+        declaration = "-- syzygy:ignore dropped-data because it is unused"
+        self.repository.new_migration(f"drop_{column}", f"{declaration}\nALTER TABLE parcels DROP COLUMN {column};")
         self.repository.stop_using(column)
 
     def pull_request(self, subject: str) -> None:
