@@ -105,7 +105,10 @@ class Wording {
     const Holder& target = holder(copy.target);
     const bool fills_new_column = dialect_ == Dialect::kPostgres && copy.kind == RowWrite::Kind::kUpdate &&
                                   target.table == holder(drop_.holder).table && trace_.is_new(copy.target);
-    const auto is_of_row = [&](HolderId id) { return holder(id).table == id || holder(id).table == target.table; };
+    const auto is_of_row = [&](HolderId id) {
+      const HolderId table = holder(id).table;
+      return table == id || table == target.table || holder(table).is_partition;
+    };
     if (!fills_new_column || copy.by_trigger || copy.is_uncertain || !std::ranges::all_of(copy.all.named, is_of_row))
       return;
     if (origin_of(dialect_, run.script->text) != FileOrigin::kAuthor) {
