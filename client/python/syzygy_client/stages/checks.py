@@ -167,9 +167,9 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
     for loss in losses(inference, set(inference.graph.nodes) - applied) if applied else ():
         if loss.key in own:
             is_error = loss.refuses and loss.rule != LATE_COPY  # that one only has to wait, so it must not stop other commands
-            level, number = (checks.Error, "E106") if is_error else (checks.Warning, "W107")
+            level, name = (checks.Error, "syzygy_client.E106") if is_error else (checks.Warning, "syzygy_client.W107")
             hint = f"{loss.hint()} On a development database, run migrate."
-            yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), f"syzygy_client.{number}")
+            yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), name)
     for loss in unanswered(inference, of_unknown_releases(inference, {key for key in recent if key[0] not in in_use})):
         hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'
         message = (
