@@ -49,7 +49,7 @@ class Column(Place):
 
 @dataclass(frozen=True)
 class ConvertedColumn(Column):
-    """Its values are spelled backwards, so `split` cannot infer the way back."""
+    """Its values are spelled backwards, so `split` cannot infer the reverse."""
 
     def read(self, row: str = "") -> str:
         return f"reverse({row}{self.name})"
