@@ -115,7 +115,7 @@ struct Trace {
   [[nodiscard]] bool reads(const Reading& reading, HolderId id) const;
 };
 
-// The release consists of the migrations[i] with release[i]. Unless judged[i], a migration's steps stand for it. Once
+// The release consists of the migrations[i] with release[i]. Unless judged[i], a migration's steps replace it. Once
 // `quit` is requested, the result is incomplete.
 Trace trace_of(Dialect dialect, const std::vector<Migration>& migrations, const std::vector<bool>& release,
                const std::vector<bool>& judged, const StageRules& stages, const std::stop_token& quit);
