@@ -6,16 +6,20 @@
 # field_of NAME COLUMN: prints a column of that check's row, or nothing if there is no such check.
 field_of() { awk -F ' *[|] *' -v name="$1" -v column="$2" '$1 == name {print $column}' <<<"$checks"; }
 
-all_checks() { awk -F ' *[|] *' 'NF && $2 != "on request" {print $1}' <<<"$checks"; }
+all_checks() { awk -F ' *[|] *' 'NF && $2 !~ /on request/ {print $1}' <<<"$checks"; }
 
 # jobs_of NAME...: prints the jobs of these checks, one per line. With SYZYGY_TEST_POSTGRES set, a check runs once, on that server.
+# A sample leaves out the oldest version.
 jobs_of() {
   local name
   for name in "$@"; do
     [[ $name =~ ^[a-z-]+(@[0-9]+)?$ && -n $(field_of "${name%@*}" 1) ]] || usage_error "unknown check $name; ./dev check --list lists them"
     case ${SYZYGY_TEST_POSTGRES:+chosen}$(field_of "$name" 2) in
-      both) printf '%s\n' "$name@$oldest_postgres" "$name@$newest_postgres" ;;
-      newest) echo "$name@$newest_postgres" ;;
+      both)
+        [ -n "$sample" ] || echo "$name@$oldest_postgres"
+        echo "$name@$newest_postgres"
+        ;;
+      newest*) echo "$name@$newest_postgres" ;;
       *) echo "$name" ;;
     esac
   done
@@ -42,30 +46,55 @@ run_job() (
   "check_${name//-/_}"
 )
 
-replay_command() { echo "${SYZYGY_TIDY_BASE:+SYZYGY_TIDY_BASE=$SYZYGY_TIDY_BASE }SYZYGY_SEED=$SYZYGY_SEED ./dev check $1"; }
+replay_command() { echo "${SYZYGY_TIDY_BASE:+SYZYGY_TIDY_BASE=$SYZYGY_TIDY_BASE }SYZYGY_SEED=$SYZYGY_SEED ./dev check ${sample:+--sample }$1"; }
 
-# run_jobs JOB...: fails if any of them fails.
+# attempt_job JOB: runs it, and sets job_result (passed, FAILED or NOT RUN), job_seconds and job_remark.
+attempt_job() {
+  local began=$SECONDS status reason_file
+  reason_file=$(mktemp)  # for cannot_run
+  # Bash ignores `set -e` in everything that is called from a condition, so the status cannot be tested with `if` or `||`.
+  set +e
+  run_job "$1"
+  status=$?
+  set -e
+  job_seconds=$((SECONDS - began))
+  if [ -s "$reason_file" ]; then
+    job_result='NOT RUN' job_remark=$(<"$reason_file")
+  elif [ $status = 0 ]; then
+    job_result=passed job_remark=
+  else
+    job_result=FAILED job_remark="replay: $(replay_command "$1")"
+  fi
+  rm -f "$reason_file"
+}
+
+# summarize TABLE RESULT...: fails unless every result is `passed`.
+summarize() {
+  local result passed=0 failed=0 not_run=
+  for result in "${@:2}"; do
+    case $result in
+      passed) passed=$((passed + 1)) ;;
+      FAILED) failed=$((failed + 1)) ;;
+      *) not_run=$((not_run + 1)) ;;
+    esac
+  done
+  say "summary: $passed passed, $failed failed${not_run:+, $not_run could not run}"
+  echo "$1"
+  [ $passed = $(($# - 1)) ]
+}
+
+# run_jobs JOB...: fails unless all of them pass.
 run_jobs() {
-  local job began status summary='' failed=0
+  local job rows=() results=()
   export SYZYGY_SEED=${SYZYGY_SEED:-$((RANDOM << 15 | RANDOM))}
   say "seed $SYZYGY_SEED"
   trap 'exit 130' INT
   for job in "$@"; do
-    began=$SECONDS
-    # Bash ignores `set -e` in everything that is called from a condition, so the status cannot be tested with `if` or `||`.
-    set +e
-    run_job "$job"
-    status=$?
-    set -e
-    if [ $status = 0 ]; then
-      summary+=$(printf '\npassed  %-14s %5d s' "$job" $((SECONDS - began)))
-    else
-      summary+=$(printf '\nFAILED  %-14s %5d s  replay: %s' "$job" $((SECONDS - began)) "$(replay_command "$job")")
-      failed=$((failed + 1))
-    fi
+    attempt_job "$job"
+    rows+=("$(printf '%-7s %-14s %5d s%s' "$job_result" "$job" "$job_seconds" "${job_remark:+  $job_remark}")")
+    results+=("$job_result")
   done
-  say "summary: $(($# - failed)) passed, $failed failed$summary"
-  [ $failed = 0 ]
+  summarize "$(printf '%s\n' "${rows[@]}")" "${results[@]}"
 }
 
 list_jobs() {
@@ -73,12 +102,19 @@ list_jobs() {
   for job in "$@"; do printf '%-14s %s\n' "$job" "$(field_of "${job%@*}" 3)"; done
 }
 
-# ./dev check [--list] [NAME...]
+# ./dev check [--sample] [--list] [NAME...]
 command_check() {
-  local action=run_jobs selected
-  [ "${1:-}" != --list ] || { action=list_jobs && shift; }
+  local argument list='' names=() action selected
+  for argument in "$@"; do
+    case $argument in
+      --sample) sample=1 ;;
+      --list) list=1 ;;
+      *) names+=("$argument") ;;
+    esac
+  done
+  if [ -n "$list" ]; then action=$(size list_jobs list_records); else action=$(size run_jobs sample_jobs); fi
   # shellcheck disable=SC2046
-  [ $# -gt 0 ] || set -- $(all_checks)
+  if [ ${#names[@]} -gt 0 ]; then set -- "${names[@]}"; else set -- $(all_checks); fi
   selected=$(jobs_of "$@")
   # shellcheck disable=SC2086
   $action $selected

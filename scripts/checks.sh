@@ -3,14 +3,16 @@
 # that the nightly and release workflows need. SYZYGY_SEED is always set. Sourced by ./dev.
 #
 # The second column says on which versions of PostgreSQL the check runs: both the oldest and the newest, the newest, or (-) Debian's.
-# A check marked `on request` runs only when it is named.
+# A check marked `on request` runs only when it is named, because it is a part of another.
+#
+# For ./dev check --sample, a function chooses its size with `size FULL SMALL` or test_subset; one that does neither runs whole.
+# It calls cannot_run if the machine lacks something that it needs.
 oldest_postgres=15
 newest_postgres=18
 checks='
 format        | -          | formatting of C++ and Python
 scripts       | -          | linters and type checker for Python, shell and JavaScript
 consumer      | -          | the C++ client as another project compiles it: with g++ and without a unity build (syntax only)
-tidy-changed  | on request | clang-tidy on the files that differ from SYZYGY_TIDY_BASE
 tidy          | -          | clang-tidy on every file
 analyzer      | -          | the clang static analyzer
 test          | -          | ./dev test --all without the next three checks, with a fresh seed
@@ -18,11 +20,8 @@ tools         | -          | the tests beside goose, golang-migrate, tern and th
 charts        | -          | the Helm charts, rendered and run as local processes
 dashboard     | -          | the dashboard in Chromium
 corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
-corpus-sample | on request | the same for eight projects that the seed chooses
 no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
 upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store, and their steps files
-claims        | newest     | the predicted locks, scans and rewrites of statements and lint rules, against the server
-verify        | newest     | syzygy verify with real clients
 long          | -          | long random tests, planted bugs and every kill point
 kill          | -          | daemons, clients and stores killed at random moments
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
@@ -52,15 +51,20 @@ quick         | -          | the build and the tests of a first ./dev demo and .
 kubernetes    | -          | the Helm charts on a real API server
 wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
+
+tidy-changed  | on request         | part of tidy: the files that differ from SYZYGY_TIDY_BASE
+corpus-sample | on request         | part of corpus: eight projects that the seed chooses
+claims        | newest, on request | part of no-skips: the predicted locks, scans and rewrites of statements and lint rules, against the server
+verify        | newest, on request | part of no-skips: syzygy verify with real clients
 '
 
 install_test_packages() { install_packages build run unit test demo "$@"; }
 
-# prepare_programs PRESET: for tests that run outside CTest.
+# prepare_programs PRESET: for tests that run outside CTest. A sample is too short to repay the build of another tree than dev.
 prepare_programs() {
   install_test_packages
   say "building"
-  build_programs "$1"
+  build_programs "$(size "$1" dev)"
   scratch_in_memory
 }
 
@@ -80,26 +84,37 @@ check_dashboard() { run_labelled browser; }
 
 # run_corpus OPTION...: SYZYGY_CORPUS holds further arguments of tests/corpus, such as the names of projects.
 run_corpus() {
+  local preset
+  preset=$(size release dev)
   install_packages run test demo
   if [ -z "${SYZYGY:-}" ]; then
     install_packages build unit
-    build release syzygy
-    export SYZYGY=$PWD/build/release/client/cli/syzygy
+    build "$preset" syzygy
+    export SYZYGY=$PWD/build/$preset/client/cli/syzygy
   fi
   scratch_in_memory
   # shellcheck disable=SC2086
   in_venv -m tests.corpus --jobs "$jobs" "$@" ${SYZYGY_CORPUS:-}
 }
 
-check_corpus() { run_corpus; }
+require_corpus() {
+  [ -z "${SYZYGY_CORPUS_CLONES:-}" ] || return 0
+  GIT_TERMINAL_PROMPT=0 timeout 30 git ls-remote https://github.com/healthchecks/healthchecks.git HEAD >/dev/null ||
+    cannot_run "github.com is not reachable; set SYZYGY_CORPUS_CLONES to a directory of clones"
+}
 
-check_corpus_sample() { run_corpus --sample 8; }
+check_corpus() {
+  [ -z "$sample" ] || require_corpus
+  run_corpus ${sample:+--sample 2}
+}
+
+check_corpus_sample() { if [ -n "$sample" ]; then check_corpus; else run_corpus --sample 8; fi; }
 
 # build_released COMMIT: builds syzygy and syzygyd of that commit into build/released/COMMIT, unless they are there.
 build_released() {
   local programs=$PWD/build/released/$1 preset=quick
   [ ! -x "$programs/syzygyd" ] || return 0
-  git cat-file -e "$1" 2>/dev/null || die "this clone lacks the released commit $1; run git fetch --unshallow"
+  git cat-file -e "$1" 2>/dev/null || cannot_run "this clone lacks the released commit $1; run git fetch --unshallow"
   install_packages released
   mkdir -p "$programs/tree"
   git archive "$1" | tar -x -C "$programs/tree"
@@ -120,14 +135,16 @@ build_released_client() {
   export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
 }
 
+# A sample builds only the last release, and uses one store.
 check_upgrade() {
   local commit directories=()
   prepare_programs dev
-  for commit in $(grep '^RECORD_FORMATS' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}'); do
+  for commit in $(grep '^RECORD_FORMATS' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}' | tail -n "$(size +1 1)"); do
     build_released "$commit"
     directories+=("build/released/$commit")
   done
-  in_venv -m tests.e2e.upgrade "${directories[@]}"
+  in_venv -m tests.e2e.upgrade "${directories[@]}" ${sample:+--store postgresql}
+  [ -z "$sample" ] || return 0
   git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
   SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
   build_released_client
@@ -139,7 +156,7 @@ check_no_skips() {
   install_test_packages
   build_released_client
   build long test_programs
-  run_tests long --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$"
+  run_tests long --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}"
 }
 
 check_claims() {
@@ -157,35 +174,36 @@ check_verify() {
 check_long() {
   install_test_packages
   build long
-  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests long --label-regex '^(long|planted)$'
+  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests long --label-regex '^(long|planted)$' "${test_subset[@]}"
 }
 
-check_kill() { command_kill_loop --seed "$SYZYGY_SEED"; }
+check_kill() { command_kill_loop --seed "$SYZYGY_SEED" ${sample:+--rounds 12}; }
 
-check_sim() { command_sim --rounds "${SYZYGY_SIM_ROUNDS:-100000}" --from "$SYZYGY_SEED" --jobs "$jobs"; }
+check_sim() { command_sim --rounds "${SYZYGY_SIM_ROUNDS:-$(size 100000 2000)}" --from "$SYZYGY_SEED" --jobs "$jobs"; }
 
 check_fleet() {
   install_packages build unit
   build dev fleet
   GLIBC_TUNABLES=glibc.malloc.tcache_count=1000 \
-    build/dev/tests/sim/fleet/fleet --weeks "${SYZYGY_FLEET_WEEKS:-10000}" --from "$SYZYGY_SEED" --jobs "$jobs"
+    build/dev/tests/sim/fleet/fleet --weeks "${SYZYGY_FLEET_WEEKS:-$(size 10000 100)}" --from "$SYZYGY_SEED" --jobs "$jobs"
 }
 
 check_team() {
   prepare_programs long
-  in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-200}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-$(size 200 10)}" --seed "$SYZYGY_SEED"
 }
 
 check_steps() {
   install_packages tools
   prepare_programs long
-  in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-60}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-$(size 60 2)}" --seed "$SYZYGY_SEED"
 }
 
 check_split() {
+  local cases=${SYZYGY_SPLIT_CASES:-$(size 5000 150)}
   prepare_programs long
-  in_venv -m tests.e2e.split_oracle --cases "${SYZYGY_SPLIT_CASES:-5000}" --seed "$SYZYGY_SEED" --jobs "$jobs"
-  in_venv -m tests.e2e.split_oracle.moves --cases "$((${SYZYGY_SPLIT_CASES:-5000} / 5))" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.split_oracle --cases "$cases" --seed "$SYZYGY_SEED" --jobs "$jobs"
+  in_venv -m tests.e2e.split_oracle.moves --cases $((cases / 5)) --seed "$SYZYGY_SEED"
 }
 
 # build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once.
@@ -210,44 +228,44 @@ check_pgbouncer() {
 
 check_advice() {
   prepare_programs long
-  in_venv -m tests.e2e.advice_oracle
+  in_venv -m tests.e2e.advice_oracle ${sample:+drop-column}
 }
 
 check_drops() {
   prepare_programs long
-  in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-2000}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-$(size 2000 100)}" --seed "$SYZYGY_SEED"
 }
 
 check_backfill() {
   prepare_programs dev
-  in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-2000}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-$(size 2000 30)}" --seed "$SYZYGY_SEED"
 }
 
 check_restore() {
   prepare_programs dev
-  in_venv -m tests.e2e.restore_oracle --cases "${SYZYGY_RESTORE_CASES:-1000}" --seed "$SYZYGY_SEED" --jobs $((jobs * 2))
+  in_venv -m tests.e2e.restore_oracle --cases "${SYZYGY_RESTORE_CASES:-$(size 1000 24)}" --seed "$SYZYGY_SEED" --jobs $((jobs * 2))
 }
 
 check_drift() {
   prepare_programs dev
-  SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-500} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
+  SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-$(size 500 40)} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
 }
 
 check_rows() {
   prepare_programs dev
-  SYZYGY_ROWS_CASES=${SYZYGY_ROWS_CASES:-3000} in_venv -m unittest -v tests.e2e.schema.test_{rows_oracle,rows}
+  SYZYGY_ROWS_CASES=${SYZYGY_ROWS_CASES:-$(size 3000 40)} in_venv -m unittest -v tests.e2e.schema.test_{rows_oracle,rows}
 }
 
 # The cases mostly wait for leases and timeouts.
 check_faults() {
   prepare_programs dev
-  in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 16))
+  in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 16)) ${sample:+--sample 32}
 }
 
 check_formats() {
   install_packages java tools
   prepare_programs dev
-  SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-10} in_venv -m unittest -v \
+  SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-$(size 10 1)} in_venv -m unittest -v \
     tests.e2e.test_format_oracle tests.e2e.test_format_steps
 }
 
@@ -265,12 +283,12 @@ check_django() {
     conda_install "$PWD/build/python" python=3.12
     python=$PWD/build/python/bin/python3
   fi
-  SYZYGY_RELEASES=${SYZYGY_RELEASES:-1000} "$python" -B -m tests.e2e.django.versions build/django
+  SYZYGY_RELEASES=${SYZYGY_RELEASES:-$(size 1000 25)} "$python" -B -m tests.e2e.django.versions build/django ${sample:+test_releases test_stages}
 }
 
 check_django_apps() {
   prepare_programs dev
-  in_venv -m unittest -v tests.e2e.django_packages.test_upgrades
+  in_venv -m unittest -v tests.e2e.django_packages.test_upgrades ${sample:+-k test_axes -k test_taggit}
 }
 
 check_mysql() {
@@ -285,7 +303,7 @@ check_fuzz() {
   install_packages build run unit check
   build asan fuzzers
   # shellcheck disable=SC2086
-  python3 tests/fuzz/run.py build/asan ${SYZYGY_FUZZ_TARGETS:-}
+  SYZYGY_FUZZ_SECONDS=${SYZYGY_FUZZ_SECONDS:-$(size 8 1)} python3 tests/fuzz/run.py build/asan ${SYZYGY_FUZZ_TARGETS:-}
 }
 
 # run_sanitized PRESET [LABEL]: LABEL marks further tests to leave out.
@@ -295,13 +313,13 @@ run_sanitized() {
   SYZYGY_TEST_MEMORY=4 ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \
     LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp:print_suppressions=0" \
     TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp:ignore_noninstrumented_modules=1:halt_on_error=1" \
-    run_tests "$1" --label-exclude "^($slow_labels|browser|django|cpu-bound|no-sanitizer${2:+|$2})\$"
+    run_tests "$1" --label-exclude "^($slow_labels|browser|django|cpu-bound|no-sanitizer${2:+|$2})\$" "${test_subset[@]}"
 }
 
 check_asan() {
   SYZYGY_TEST_SLOWNESS=2 run_sanitized asan
   # Fifty worlds of the simulation, instead of the thousands for which a sanitizer would need ten minutes.
-  seq "$SYZYGY_SEED" $((SYZYGY_SEED + 49)) |
+  seq "$SYZYGY_SEED" $((SYZYGY_SEED + $(size 49 4))) |
     xargs -P "$jobs" -n 1 sh -c 'output=$(build/asan/tests/sim/sim --seed "$0" 2>&1) || { printf "%s\n" "$output"; exit 1; }'
 }
 
@@ -310,7 +328,7 @@ check_tsan() { SYZYGY_TEST_SLOWNESS=5 run_sanitized tsan no-tsan; }
 check_gcc() {
   install_test_packages check
   build gcc
-  run_tests gcc --label-exclude "^($slow_labels|servers?|python|cpu-bound)\$"
+  run_tests gcc --label-exclude "^($slow_labels|servers?|python|cpu-bound)\$" "${test_subset[@]}"
 }
 
 check_consumer() {
@@ -343,10 +361,13 @@ check_wasm() {
   make_wasm_packages
   prepare_programs long
   # shellcheck disable=SC2086
-  in_venv -m tests.wasm --cases "${SYZYGY_WASM_CASES:-300}" --jobs "$jobs" --record build/wasm/native-results.json ${SYZYGY_WASM_OPTIONS:-}
+  in_venv -m tests.wasm --cases "${SYZYGY_WASM_CASES:-$(size 300 20)}" --jobs "$jobs" --record build/wasm/native-results.json \
+    ${sample:+--projects 0 --only scenarios tests} ${SYZYGY_WASM_OPTIONS:-}
 }
 
 check_package() {
+  [ "$(id -u)" = 0 ] || cannot_run "the empty systems need root; rerun the command as root"
+  unshare --mount true || cannot_run "the empty systems need a mount namespace; in a container, add --privileged"
   install_packages build demo systems
   make_packages tarball deb wheel image
   python3 -B -m tests.package

@@ -33,18 +33,22 @@ check_scripts() {
   PATH=$PWD/build/venv/bin:$PATH npx --yes --silent oxlint@1.99.0 --config client/wasm/node/.oxlintrc.json --deny-warnings client/wasm/node
 }
 
-# run_tidy SCRIPT: runs a script of cmake/ on the tree `tidy`, of which only the generated headers are built.
+# run_tidy SCRIPT [ARGUMENT]: runs a Python script on the tree `tidy`, of which only the generated headers are built.
 run_tidy() {
   install_packages build unit tidy
   build tidy generated
-  python3 -B "cmake/$1" build/tidy "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/tidy"
+  python3 -B "$@" build/tidy "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/tidy"
 }
 
 check_tidy() {
-  run_tidy tidy.py
-  run_tidy tidy_tests.py
+  if [ -n "$sample" ]; then
+    run_tidy scripts/tidy_sample.py tidy
+  else
+    run_tidy cmake/tidy.py
+    run_tidy cmake/tidy_tests.py
+  fi
 }
 
-check_tidy_changed() { run_tidy tidy_changes.py; }
+check_tidy_changed() { run_tidy cmake/tidy_changes.py; }
 
-check_analyzer() { run_tidy analyzer.py; }
+check_analyzer() { if [ -n "$sample" ]; then run_tidy scripts/tidy_sample.py analyzer; else run_tidy cmake/analyzer.py; fi; }

@@ -10,6 +10,13 @@ die() {
 
 usage_error() { die "$1" 2; }
 
+# cannot_run REASON: exits because this machine lacks something. ./dev check then reports the check as not run, with this reason.
+reason_file=
+cannot_run() {
+  [ -z "$reason_file" ] || echo "$1" >"$reason_file"
+  die "$1"
+}
+
 # Prints the command that runs ./dev with these arguments in a Debian container.
 container_command() {
   [[ "$*" != 'install --prefix'* ]] || set -- package tarball  # a prefix inside the container would be lost
@@ -74,16 +81,17 @@ install_packages() {
   say "installing ${#missing[@]} packages: ${missing[*]}"
   local root=()
   if [ "$(id -u)" != 0 ]; then
-    command -v sudo >/dev/null || die "sudo was not found; rerun as root to install the missing packages: ${missing[*]}"
+    command -v sudo >/dev/null || cannot_run "sudo was not found; rerun as root to install the missing packages: ${missing[*]}"
     root=(sudo)
   fi
-  "${root[@]}" apt-get update -qq
+  "${root[@]}" apt-get update -qq || cannot_run "apt-get update failed, so these packages are missing: ${missing[*]}"
   # Debian would start a cluster of its own on the default port; the tests and the demo bring theirs.
   if [ ! -e /etc/postgresql-common/createcluster.conf ]; then
     "${root[@]}" mkdir -p /etc/postgresql-common
     echo 'create_main_cluster = false' | "${root[@]}" tee /etc/postgresql-common/createcluster.conf >/dev/null
   fi
-  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null ||
+    cannot_run "apt-get could not install these packages: ${missing[*]}"
 }
 
 # unpack_debian_source CODENAME PACKAGE DIRECTORY: unpacks a source package, with Debian's patches, as DIRECTORY/source. apt verifies it with
@@ -95,16 +103,16 @@ unpack_debian_source() {
     sed -n "s|^deb \(.* $1 main\)\$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p" >"$3/sources.list"
   local apt=(apt-get -qq -o "Dir::Etc::SourceList=$3/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$3/lists"
     -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-  "${apt[@]}" update
+  "${apt[@]}" update || cannot_run "apt-get could not list the source packages of Debian $1"
   (cd "$3" && "${apt[@]}" source --download-only "$2" && dpkg-source --no-check --extract ./*.dsc source >/dev/null)
 }
 
 # conda_install DIRECTORY PACKAGE...: installs, once, programs that Debian lacks.
 conda_install() {
   [ ! -e "$1/.complete" ] || return 0
-  command -v micromamba >/dev/null || die "micromamba is needed to install ${*:2} from conda-forge; install it and rerun the command"
+  command -v micromamba >/dev/null || cannot_run "micromamba is needed to install ${*:2} from conda-forge; install it and rerun the command"
   rm -rf "$1"
-  micromamba create --yes --quiet --prefix "$1" --channel conda-forge "${@:2}"
+  micromamba create --yes --quiet --prefix "$1" --channel conda-forge "${@:2}" || cannot_run "micromamba could not install ${*:2} from conda-forge"
   touch "$1/.complete"
 }
 

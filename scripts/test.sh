@@ -89,7 +89,7 @@ build_and_test() {
 }
 
 # test_suite LABELS [REGEX]: runs the tests that have none of these labels.
-test_suite() { build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"}; }
+test_suite() { build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} "${test_subset[@]}"; }
 
 test_core() {
   local modules

@@ -6,6 +6,7 @@ Run by ctest (e2e_dev) through in_venv.py.
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -96,7 +97,7 @@ class RerunTest(MiniatureProject):
             self.assertEqual(self.events().count("parser"), runs, leg)
 
 
-class CheckTest(MiniatureProject):
+class ChecksProject(MiniatureProject):
     def jobs(self, *names: str, **variables: str) -> list[str]:
         return [line.split()[0] for line in self.execute("./dev", "check", "--list", *names, **variables).splitlines()]
 
@@ -104,11 +105,13 @@ class CheckTest(MiniatureProject):
         with open(self.root / "scripts/checks.sh", "a") as script:
             script.write(f"check_{name}() {{ {body}; }}\n")
 
+
+class CheckTest(ChecksProject):
     def test_every_check_is_in_the_list_that_the_workflows_run(self) -> None:
         source = "".join(path.read_text() for path in (self.root / "scripts").iterdir())
         defined = {name.replace("_", "-") for name in re.findall(r"^check_(\w+)\(\)", source, re.MULTILINE)}
         listed = {job.split("@")[0] for job in self.jobs(SYZYGY_OS_RELEASE="missing")}
-        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample"})
+        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample", "claims", "verify"})
 
     def test_an_oracle_runs_on_the_oldest_and_the_newest_postgresql(self) -> None:
         self.assertEqual(self.jobs("split", "claims", "faults@16", "sim"), ["split@15", "split@18", "claims@18", "faults@16", "sim"])
@@ -139,6 +142,100 @@ class CheckTest(MiniatureProject):
         for name in ("tsna", "tsan@new", "", "--record"):
             self.assertIn("unknown check", self.execute("./dev", "check", "tsan", name, status=2))
         self.assertEqual(self.events(), [])
+
+
+class SampleTest(ChecksProject):
+    def setUp(self) -> None:
+        super().setUp()
+        for name in ("team", "fleet", "mysql"):
+            self.replace_check(name, f"echo {name} >>events; [ ! -e build/{name} ] || source build/{name}")
+        self.write(".gitignore", "/build\n/events\n")
+        self.execute("git", "init", "-q")
+        self.commit()
+
+    def commit(self) -> None:
+        self.execute("git", "add", ".")
+        self.execute("git", "-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-qm", "change", "--allow-empty")
+
+    def sample(self, *names: str, status: int = 0, **variables: str) -> str:
+        self.write("events", "")
+        return self.execute("./dev", "check", "--sample", *names, status=status, **variables)
+
+    def test_a_result_is_recorded_with_its_time_and_commit(self) -> None:
+        self.write("build/team", "echo details")
+        self.sample("team")
+        commit = self.execute("git", "rev-parse", "--short=8", "HEAD").strip()
+        self.assertRegex(self.sample("--list", "team", "fleet"), rf"^passed  team +\d+ s  \d{{4}}-\S+Z  {commit}\npending fleet\n$")
+        self.assertEqual(self.events(), [])
+        self.assertIn("details", (self.root / "build/sample/team.log").read_text())
+
+    def test_it_continues_after_an_interruption(self) -> None:
+        for name, status in (("INT", 130), ("KILL", -signal.SIGKILL)):
+            self.commit()
+            self.write("build/fleet", f"rm build/fleet; kill -{name} $$; exit 0")
+            self.write("events", "")
+            self.execute("env", "--default-signal=INT", "./dev", "check", "--sample", "team", "fleet", "mysql", status=status)
+            self.assertEqual(self.events(), ["team", "fleet"])
+            self.assertEqual(self.sample("--list", "fleet"), "pending fleet\n")
+            self.assertIn("summary: 3 passed, 0 failed\n", self.sample("team", "fleet", "mysql"))
+            self.assertEqual(self.events(), ["fleet", "mysql"])
+
+    def test_a_pass_counts_only_for_the_same_sources_and_settings(self) -> None:
+        self.sample("team")
+        for change in (lambda: self.write("new", "1"), lambda: self.write("new", "2"), self.commit, lambda: self.write("new", "3")):
+            change()
+            for expected in (["team"], []):
+                self.sample("team")
+                self.assertEqual(self.events(), expected)
+        self.sample("team", SYZYGY_SEED="2")
+        self.assertEqual(self.events(), ["team"])
+
+    def test_no_pass_is_reused_outside_a_checkout(self) -> None:
+        shutil.rmtree(self.root / ".git")
+        for _ in range(2):
+            self.sample("team", GIT_CEILING_DIRECTORIES=str(self.root.parent))
+            self.assertEqual(self.events(), ["team"])
+
+    def test_a_failure_is_recorded_and_replayed(self) -> None:
+        self.write("build/team", "false; echo continued >>events")
+        (replay,) = re.findall(r"\nFAILED  team .* replay: (.*--sample team)\npassed  fleet", self.sample("team", "fleet", status=1))
+        self.execute("sh", "-c", replay, status=1)
+        self.assertEqual(self.events(), ["team", "fleet", "team"])
+
+    def test_a_check_that_cannot_run_does_not_pass(self) -> None:
+        self.write("build/team", "micromamba() { false; }; conda_install build/tool tool=1")
+        expected = (
+            r"1 passed, 0 failed, 1 could not run\nNOT RUN team .* micromamba could not install tool=1 from conda-forge\npassed  fleet"
+        )
+        self.assertRegex(self.sample("team", "fleet", status=1), expected)
+        self.assertRegex(self.execute("./dev", "check", "team", "fleet", status=1), expected)
+        self.write("build/team", "")
+        self.sample("team", "fleet")
+        self.assertEqual(self.events(), ["team"])
+
+    def test_the_corpus_needs_github_or_clones(self) -> None:
+        with open(self.root / "scripts/checks.sh", "a") as script:
+            script.write("timeout() { false; }\n")  # stands in for the request
+        self.assertRegex(self.sample("corpus", status=1, SYZYGY="syzygy"), "NOT RUN corpus .* set SYZYGY_CORPUS_CLONES")
+        self.sample("corpus", SYZYGY="syzygy", SYZYGY_CORPUS_CLONES="clones")
+        self.assertRegex(*self.events(), r"--sample 2$")
+
+    def test_it_uses_one_version_of_postgresql(self) -> None:
+        self.assertEqual(self.sample("--list", "split", "faults@15", "sim"), "pending split@18\npending faults@15\npending sim\n")
+        names = [line.split()[1].split("@")[0] for line in self.sample("--list").splitlines()]
+        self.assertEqual(names, list(dict.fromkeys(job.split("@")[0] for job in self.jobs())))
+
+    def test_an_oracle_is_small_and_shares_the_development_tree(self) -> None:
+        self.write("CMakeLists.txt", PROJECT.replace("unit_test_programs", "syzygy syzygyd"))
+        for variables, releases in (({}, 100), ({"SYZYGY_DROP_RELEASES": "7"}, 7)):
+            self.sample("drops", SYZYGY_TEST_POSTGRES="/opt/bin", **variables)
+            self.assertEqual(self.events()[-1], f"install --releases {releases} --seed 1")
+        self.assertFalse((self.root / "build/long").exists())
+
+    def test_the_seed_chooses_a_part_of_a_suite(self) -> None:
+        for seed, test in (("1", "e2e_capture"), ("2", "e2e_gate"), ("5", "parser")):
+            self.sample("test", SYZYGY_SEED=seed)
+            self.assertEqual(set(self.events()) & {"parser", "e2e_capture", "e2e_gate"}, {test})
 
 
 class SelectionTest(MiniatureProject):
