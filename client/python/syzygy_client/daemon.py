@@ -18,6 +18,7 @@ from urllib.parse import quote
 
 from .errors import ConfigurationError, Refused, Unavailable
 from .settings import Endpoint, Settings
+from .text_files import read_text
 
 log = logging.getLogger("syzygy_client")
 
@@ -205,8 +206,7 @@ class Daemon:
         if name is None:
             return None
         try:
-            with open(name, "rb") as file:
-                token = file.read(8192).strip()
+            token = read_text(name, 8192).encode().strip()
         except OSError as error:
             raise ConfigurationError(
                 f"the token file {name!r} cannot be read: {error.strerror}. Check {self.settings.named('token_file')}"

@@ -107,6 +107,13 @@ class RequestTest(BarrierTest):
             self.assertIn(path, str(caught.exception))
             self.assertNotIn(TOKEN, str(caught.exception))
 
+    def test_a_token_file_may_have_a_byte_order_mark_but_not_be_utf16(self) -> None:
+        server = self.serve(barrier("WAITING"))
+        self.client(server.url, token_file=self.file(f"{TOKEN}\r\n".encode("utf-8-sig"))).enter("ns", 3, "eu", "one")
+        self.assertEqual(server.asked[0].headers["authorization"], f"Bearer {TOKEN}")
+        with self.assertRaisesRegex(ConfigurationError, "is UTF-16; save it as UTF-8"):
+            self.client(server.url, token_file=self.file(TOKEN.encode("utf-16")))
+
     def test_no_redirect_is_followed(self) -> None:
         elsewhere = self.serve(barrier("OPEN"))
         server = self.serve(Reply(307, b"", (("Location", elsewhere.url),)))

@@ -9,7 +9,10 @@ import importlib
 import os
 import sys
 from argparse import ArgumentParser
+from contextlib import suppress
 from typing import Any, Callable, Dict, List, Optional
+
+from ..text_files import read_text
 
 SECTION = "django_migration_linter"
 FILES = (f".{SECTION}.cfg", "setup.cfg", "tox.ini")
@@ -82,7 +85,7 @@ def add_selection(parser: ArgumentParser) -> None:
 
 
 def complete(options: Dict[str, Any], django: Dict[str, Any], warn: Callable[[str], None]) -> Dict[str, Any]:
-    """Fills in the options that the command line did not set. Raises Invalid."""
+    """Fills in the options that the command line did not set. Raises Invalid, or OSError for a file that cannot be read."""
     done: Dict[str, Any] = {"app_label": None, "migration_name": None, **options}
     _take_flags(done)
     for given in (django, _read_ini(done), _read_toml("pyproject.toml", warn).get("tool", {}).get(SECTION, {})):
@@ -120,7 +123,9 @@ def _take_flags(options: Dict[str, Any]) -> None:
 def _read_ini(options: Dict[str, Any]) -> Dict[str, Any]:
     parser = configparser.ConfigParser()
     try:
-        parser.read(FILES, encoding="utf-8")
+        for path in FILES:
+            with suppress(FileNotFoundError, IsADirectoryError, PermissionError):
+                parser.read_string(read_text(path), path)
         if not parser.has_section(SECTION):
             return {}
         return {
@@ -153,11 +158,10 @@ def _read_toml(path: str, warn: Callable[[str], None]) -> Dict[str, Any]:
     else:
         warn(f"{path} is ignored: reading it needs Python 3.11 or the package tomli")
         return {}
-    with open(path, "rb") as file:
-        try:
-            read: Dict[str, Any] = toml.load(file)
-        except ValueError as error:
-            raise Invalid(f"{path}: {error}") from None
+    try:
+        read: Dict[str, Any] = toml.loads(read_text(path))
+    except ValueError as error:
+        raise Invalid(f"{path}: {error}") from None
     return read
 
 

@@ -10,6 +10,7 @@ from urllib.parse import quote
 from xml.sax.saxutils import escape
 
 from .. import __version__
+from ..text_files import read_text
 
 OUTPUTS = ("text", "json", "sarif", "github", "gitlab", "junit")
 SEVERITIES = ("note", "warning", "error")
@@ -91,8 +92,7 @@ def read_baseline(path: str) -> List[str]:
 
     That version's fingerprints cover the position of the migration among all others, so they cannot be reproduced.
     """
-    with open(path, encoding="utf-8") as file:
-        lines = [line.strip() for line in file if line.strip() and not line.startswith("#")]
+    lines = [line.strip() for line in read_text(path).split("\n") if line.strip() and not line.startswith("#")]
     return [" ".join(old.groups()) if (old := _FIRST_BASELINE.fullmatch(line)) else line.split()[0] for line in lines]
 
 

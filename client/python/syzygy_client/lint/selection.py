@@ -12,6 +12,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.recorder import MigrationRecorder
 
 from ..stages.config import is_installed_package
+from ..text_files import read_text
 from .program import Failed
 from .source import Source, shown_path
 from .sql import Key
@@ -87,8 +88,7 @@ def _of_files(loader: MigrationLoader, paths: Iterable[str], patterns: Iterable[
 
 def _listed(path: str) -> List[str]:
     try:
-        with open(path, encoding="utf-8") as file:
-            return [line.strip() for line in file if line.strip()]
+        return [line.strip() for line in read_text(path).split("\n") if line.strip()]
     except OSError as error:
         raise Failed(f"--include-migrations-from {path}: {error.strerror}") from None
 

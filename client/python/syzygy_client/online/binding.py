@@ -22,6 +22,7 @@ from ..stages.config import Key, is_third_party
 from ..stages.constraints import mentioned_names, named, together
 from ..stages.fields import column, is_text
 from ..stages.operations import model_of, replay
+from ..text_files import read_text
 from .steps_file import source_path, steps_path
 
 RECENT_MIGRATIONS = 10  # a migration that this many follow in its app is taken to be deployed
@@ -71,9 +72,8 @@ def recorded_binding(migration: Any) -> Optional[Binding]:
     if not getattr(migration, "steps", ""):
         return None
     try:
-        with open(steps_path(source_path(migration)), encoding="utf-8") as file:
-            found = _LINE.search(file.read())
-    except (OSError, UnicodeDecodeError):
+        found = _LINE.search(read_text(steps_path(source_path(migration))))
+    except OSError:
         return None
     return Binding(found[1], bool(found[2])) if found else None
 

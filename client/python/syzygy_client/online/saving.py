@@ -5,8 +5,9 @@ import json
 import os
 import re
 from contextlib import suppress
-from typing import Any, Callable, Iterator, Mapping, Optional, Sequence, Tuple
+from typing import Any, Iterator, Mapping, Optional, Sequence, Tuple
 
+from ..text_files import edit_text
 from .binding import with_binding
 from .engine import Refused
 from .planning import Planned
@@ -28,12 +29,12 @@ def save(path: str, migration: Any, planned: Optional[Planned], attributes: Mapp
         steps = checksum(text)
     else:
         remove_steps(path)
-    _edit(path, lambda source: _with_base(_with_attributes(source, {**attributes, "steps": steps})))
+    edit_text(path, lambda source: _with_base(_with_attributes(source, {**attributes, "steps": steps})))
 
 
 def add_dependencies(path: str, keys: Sequence[Tuple[str, str]]) -> None:
     """Raises :class:`Refused` unless the migration's dependencies are a list display."""
-    _edit(path, lambda source: _with_dependencies(source, keys))
+    edit_text(path, lambda source: _with_dependencies(source, keys))
 
 
 def add_comments(path: str, comments: Sequence[str]) -> None:
@@ -43,16 +44,7 @@ def add_comments(path: str, comments: Sequence[str]) -> None:
         lines, line = source.split("\n"), _class_of(source).lineno - 1
         return "\n".join([*lines[:line], *(f"# {text}" for text in comments), *lines[line:]])
 
-    _edit(path, with_comments)
-
-
-def _edit(path: str, change: Callable[[str], str]) -> None:
-    with open(path, encoding="utf-8") as file:
-        source, ending = file.read(), file.newlines
-    edited = change(source)
-    if edited != source:
-        with open(path, "w", encoding="utf-8", newline="\r\n" if ending == "\r\n" else "\n") as file:
-            file.write(edited)
+    edit_text(path, with_comments)
 
 
 def remove_steps(path: str) -> None:

@@ -21,6 +21,7 @@ from ..errors import ConfigurationError, SyzygyError
 from ..lint.source import shown_path
 from ..lint.sql import flat
 from ..rules import EXIT_PLAN
+from ..text_files import NotUtf8, read_text
 from . import first_format, second_format
 from .grammar import Document
 from .names import AssumedName
@@ -102,9 +103,10 @@ def load(migration: Any) -> StepsFile:
     path = steps_path(source_path(migration))
     hint = f"To write the steps again, run: manage.py syzygysplit {migration}"
     try:
-        with open(path, encoding="utf-8") as file:
-            text = file.read()
-    except (OSError, UnicodeDecodeError):
+        text = read_text(path)
+    except NotUtf8 as error:
+        raise StepsError(f"{shown_path(path)} cannot be read: {error.strerror}\nhint: {hint}") from None
+    except OSError:
         raise StepsError(
             f"the steps file of {migration} cannot be read: {shown_path(path)}\nhint: Commit it, and ship it with the migration. {hint}"
         ) from None
