@@ -16,6 +16,7 @@ from tests.e2e.support.reference import reference_page
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 REFERENCE = os.path.join(ROOT, "docs", "reference.md")
+OLDER_SPELLINGS = {"sever"}  # they have the help of the current command
 
 # Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate, Prisma, pg_dump.
 OTHERS = set(
@@ -66,12 +67,12 @@ class DocsTest(unittest.TestCase):
             if path != REFERENCE:  # generated, so it names every command
                 used |= set(re.findall(r"(?:^|[`\n]|&& )syzygy ([a-z][a-z-]*)", text))
         self.assertIn("migrate", used)
-        self.assertEqual(used - known - {"abort"}, set())
-        self.assertEqual(known - used, set(), "a command that no page shows")
+        self.assertEqual(used - known, set())
+        self.assertEqual(known - used - OLDER_SPELLINGS, set(), "a command that no page shows")
 
     def test_every_command_has_its_own_example_with_flags_that_it_accepts(self) -> None:
         binary = os.environ["SYZYGY"]
-        todo = [[name] for name in commands_of(help_of(binary))]
+        todo = [[name] for name in commands_of(help_of(binary)) - OLDER_SPELLINGS]
         self.assertGreater(len(todo), 15)
         for words in todo:
             text = help_of(binary, *words)

@@ -112,7 +112,7 @@ class Pages(ExampleTest):
 git init -qb main && syzygy init
 echo "CREATE TABLE users (id int, fax text NOT NULL);" > migrations/0001_users.sql && git add . && git commit -qm "Add users"
 syzygy migrate --pre-deploy
-echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && syzygy split --since main
+echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && syzygy split
 git add . && git commit -qm "Drop fax"
 syzygy migrate --pre-deploy
 psql "$DATABASE_URL" -c 'INSERT INTO users VALUES (1)'
@@ -173,14 +173,14 @@ END
             """Drizzle writes the rename itself, and has other numbers and paths."""
             commands = [sh(block.content.replace("20260309090000", "0002")) for block in blocks if block.language == "sh"]
             rename = sh("""generate 0001_name 'ALTER TABLE "User" RENAME COLUMN "name" TO "fullName";'\n""")
-            return [rename, commands[-1]] if "--bridge-renames" in commands[-1].content else commands
+            return [rename, commands[-1]] if commands[-1].content == "syzygy split\n" else commands
 
         self.rename_and_withdraw(project, f"generate 0002_fax '{ORM_DROP}'\n", for_drizzle)
 
     def test_the_container_function(self):
         function, use = code_blocks(sections(page("docs/install.md"))["Run the other commands in a container"])
         index = "echo 'CREATE INDEX users_email ON users (email);' > 'migrations/0002_an index.sql'\n"
-        self.locally([sh(function.content), use, sh("wc -l < ../containers\n"), Block("text", "3\n")], DOCKER + WITH_STEPS + index)
+        self.locally([sh(function.content), use, sh("wc -l < ../containers\n"), Block("text", "2\n")], DOCKER + WITH_STEPS + index)
         self.assertEqual(self.query(self.database, "SELECT to_regclass('users_email') IS NOT NULL"), [(True,)])
 
     def test_the_loop_over_tenants_tries_all_and_fails_if_one_does(self):
