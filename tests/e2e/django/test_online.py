@@ -1,6 +1,8 @@
 """Online steps: what makemigrations and syzygysplit write, and how migrate applies, resumes and reverts them."""
 
+import codecs
 import re
+import shlex
 import signal
 import unittest
 from pathlib import Path
@@ -18,6 +20,13 @@ RENAME = 'migrations.RenameField("Order", "note", "remark")'
 SIZE = 'migrations.AddField("Order", "size", models.IntegerField(null=True))'
 UNIQUE = 'migrations.AddConstraint("Order", models.UniqueConstraint(fields=["note"], name="one_note"))'
 WITHOUT_PROGRAM = {"SYZYGY": "/nonexistent/syzygy"}
+
+
+def printed_command(said: str, ending: str) -> list[str]:
+    """The arguments of the first fix that ends with this."""
+    found = re.search(rf"(?m)manage\.py (syzygysplit .*{ending})$", said)
+    assert found, said
+    return shlex.split(found[1])
 
 
 class OnlineTest(StagedTest):
@@ -193,6 +202,20 @@ class WritingTest(OnlineTest):
         self.manage("migrate")
         self.assertEqual(self.indexes(), {"by_text": True})
 
+    def test_a_byte_order_mark_is_accepted_and_kept_and_utf16_is_named(self) -> None:
+        self.shop.step("0002_change", INDEX, "0001_initial")
+        source, steps = self.directory / "0002_change.py", self.directory / "0002_change.steps.sql"
+        source.write_text(source.read_text(), encoding="utf-8-sig")
+        self.manage("syzygysplit", "shop.0002")
+        self.assertTrue(source.read_bytes().startswith(codecs.BOM_UTF8))
+        text = steps.read_text()
+        steps.write_text(text, encoding="utf-16")
+        self.assertIn("it is UTF-16; save it as UTF-8", self.manage("migrate", code=65))
+        steps.write_text(text, encoding="utf-8-sig", newline="\r\n")
+        self.manage("check")
+        self.manage("migrate")
+        self.assertEqual(self.indexes(), {"by_note": True})
+
     def test_conversion_changes_three_lines_and_can_be_taken_back(self) -> None:
         self.converted(INDEX, "--remove")
         original = (self.directory / "0002_change.py").read_text()
@@ -230,9 +253,27 @@ class WritingTest(OnlineTest):
     def test_a_further_question_is_answered_with_the_printed_flag(self) -> None:
         self.shop.step("0002_change", f'{SIZE}, migrations.RunSQL("DELETE FROM shop_order WHERE id = 1", ""), {UNIQUE}', "0001_initial")
         said = self.manage("syzygysplit", "shop.0002", "--stage", "post_deploy", code=65)
-        self.manage("syzygysplit", "shop.0002", "--stage", "post_deploy", *re.findall(r"--flag=\S+=post_deploy", said))
+        self.manage(*printed_command(said, "=post_deploy"))
         self.manage("migrate", "--pre-deploy")
         self.assertEqual((self.columns(), self.indexes()), (["note", "size"], {}))
+
+    def test_several_questions_are_answered_one_by_one_with_the_printed_commands(self) -> None:
+        operations = f'{SIZE}, migrations.RunSQL("DELETE FROM shop_order WHERE id = 1", ""), {UNIQUE}'
+        self.shop.step("0002_change", operations, "0001_initial")
+        command = ["syzygysplit", "shop.0002"]
+        for _ in range(2):
+            said = self.manage(*command, code=65)
+            self.assertNotRegex(said, r"\.sql|error: |\d \| |syzygy split|this statement")
+            command = printed_command(said, "post_deploy")
+        self.manage(*command)
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual((self.columns(), self.indexes()), (["note", "size"], {}))
+
+    def test_the_printed_answer_for_a_table_renamed_in_sql_keeps_both_names(self) -> None:
+        self.shop.step("0002_change", f'{SIZE}, migrations.RunSQL("ALTER TABLE shop_order RENAME TO sale")', "0001_initial")
+        self.manage(*printed_command(self.manage("syzygysplit", "shop.0002", code=65), "pre_deploy"))
+        self.manage("migrate", "--pre-deploy")
+        self.assertEqual(self.shop.query("SELECT count(*) FROM shop_order JOIN sale USING (id)"), [(3000,)])
 
     def test_reverting_only_the_post_deploy_steps_keeps_computed_values(self) -> None:
         self.converted(f'{SIZE}, migrations.RunSQL("UPDATE shop_order SET size = length(note)", ""), {REMOVE}')

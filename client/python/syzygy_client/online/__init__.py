@@ -3,6 +3,7 @@
 Writing them needs the ``syzygy`` program:
 
 - ``planning`` sends the statements from ``django_sql`` and ``live`` through ``engine``, and ``recipes`` turns the resulting files into steps.
+  ``messages`` rewords what the program prints.
 - ``drafts`` does so for ``makemigrations``, and ``conversion`` for an existing migration. Both write through ``saving``.
 
 Applying them does not:

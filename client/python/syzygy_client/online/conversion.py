@@ -44,9 +44,11 @@ _STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITH
 class Conversion:
     """Of one migration. Its methods yield what they did, and raise :class:`Refused` before they write anything."""
 
-    def __init__(self, loader: MigrationLoader, key: Key, connection: Any, program: str, flags: Sequence[str]) -> None:
+    def __init__(
+        self, loader: MigrationLoader, key: Key, connection: Any, program: str, flags: Sequence[str], command: Sequence[str]
+    ) -> None:
         self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
-        self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags)
+        self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags, command)
         self._program = program
         self._copies_back = any(flag.startswith("--reverse") for flag in flags)  # its trigger lasts from one stage to the other
         self._later = set(loader.graph.backwards_plan(key)) - {key}

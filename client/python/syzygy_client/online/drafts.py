@@ -92,7 +92,7 @@ class Drafts:
         if not any(isinstance(one, _ALTERING) for one in migration.operations):
             return
         try:
-            planner = Planner(migration, state, self._connection, Engine())
+            planner = Planner(migration, state, self._connection, Engine(command=["manage.py", "syzygysplit", str(migration)]))
             if renames or planner.may_block():
                 planned = planner.within(parse_stage(stage, f"the stage of {migration}").value if stage else "", renames)
                 self._planned[str(migration)] = planned

@@ -9,6 +9,7 @@ from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Sequence
 
 from ..lint.program import Failed, run, start, without_settings
 from ..rules import EXIT_PLAN
+from .messages import reworded
 
 LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
 _FORMAT = ["--format", "plain", "--dialect", "postgresql"]
@@ -39,10 +40,11 @@ class Lock(NamedTuple):
 
 
 class Engine:
-    """`flags` are for ``syzygy split``."""
+    """`flags` are for ``syzygy split``. `command` is the ``syzygysplit`` command to which a refusal's fixes add their flags."""
 
-    def __init__(self, program: str = "", flags: Sequence[str] = ()) -> None:
+    def __init__(self, program: str = "", flags: Sequence[str] = (), command: Sequence[str] = ()) -> None:
         self._program, self._flags = program or os.environ.get("SYZYGY") or "syzygy", flags
+        self._command = command
 
     def is_available(self) -> bool:
         try:
@@ -60,24 +62,26 @@ class Engine:
     def split(self, schema: str, up: str, down: Optional[str], stage: str, bridges: bool, answers_all: bool) -> Split:
         """`stage` is the answer to the program's first questions, if there is one. `answers_all`: also to those that it then asks by line."""
         flags = [*(["--stage", stage] if stage else []), *(["--bridge-renames"] if bridges else []), *self._flags]
-        with _directory(schema, [up if down is None else f"{up}\n-- syzygy:down\n{down}"]) as directory:
+        sql = up if down is None else f"{up}\n-- syzygy:down\n{down}"
+        with _directory(schema, [sql]) as directory:
             while True:
                 done = start(self._program, ["split", _FIRST, *_FORMAT, *flags], directory, without_settings())
-                asked = {f"--stage={line}={stage}" for line in re.findall(rf"--stage (\d+)={stage}", done.stderr)} - set(flags)
+                offered = re.findall(r"--stage (\d+)=(\w+)", done.stderr)
+                asked = {f"--stage={line}={stage}" for line, answer in offered if answer == stage} - set(flags)
                 if not (done.returncode == EXIT_PLAN and answers_all and asked):
                     break
                 flags += sorted(asked)
             if done.returncode == EXIT_PLAN:
-                raise Refused(_with_own_flags(_without_places(done.stderr)))
+                raise Refused(reworded(done.stderr, sql, self._command))
             if done.returncode:
                 raise Failed(done.stderr.strip() or f"{self._program} exited with code {done.returncode}")
             plan = self._json(["plan", "."], directory, (0, EXIT_PLAN))
             if "error" in plan:
-                raise Refused(_without_places(plan["error"]["message"]))
+                raise Refused(reworded(plan["error"]["message"], "", self._command))
             if any("work" not in step for step in plan["steps"]):
                 raise Failed(f"the program {self._program} is older than syzygy-client; install the same version of both")
             files = [SqlFile(_read(directory, step["file"]), step["stage"], step["atomic"], step["work"]) for step in plan["steps"][1:]]
-        return Split(files, [_without_places(note) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
+        return Split(files, [reworded(note, sql, self._command) for note in re.findall(r"(?m)^syzygy: note: (.*)", done.stderr)])
 
     def fold(self, steps: str) -> str:
         """The text of a steps file of format 2, with its guards moved to the end."""
@@ -102,15 +106,3 @@ def _directory(schema: str, files: Sequence[str]) -> Iterator[str]:
 def _read(directory: str, name: str) -> str:
     with open(os.path.join(directory, name), encoding="utf-8") as file:
         return file.read()
-
-
-def _with_own_flags(text: str) -> str:
-    """As ``syzygysplit`` takes them."""
-    text = re.sub(r"--(stage(?= \d+=)|default|fill) ", r"--flag=--\1=", text)
-    return text.replace("--allow-triggers", "--flag=--allow-triggers")
-
-
-def _without_places(text: str) -> str:
-    """The temporary files mean nothing to the reader."""
-    place = r"(?:\./)?\d{4}_\w+\.sql(?::\d+)*"
-    return re.sub(rf"^syzygy: | \({place}\)|{place}:? ", "", text.strip())

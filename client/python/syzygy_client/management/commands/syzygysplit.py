@@ -1,7 +1,7 @@
 """``manage.py syzygysplit``: writes the online steps of existing migrations."""
 
 from importlib import invalidate_caches
-from typing import Any, List
+from typing import Any, List, Mapping
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -14,6 +14,7 @@ from syzygy_client.online.planning import supports_steps
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY
 from syzygy_client.rules import EXIT_PLAN
 from syzygy_client.stages.config import Key, is_third_party
+from syzygy_client.text_files import NotUtf8
 
 
 class Command(BaseCommand):
@@ -53,7 +54,7 @@ class Command(BaseCommand):
                 continue
             invalidate_caches()  # the previous conversion may have added a migration
             flags = [*options["flag"], *(f"--reverse={assignment}" for assignment in options["reverse"])]
-            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], flags)
+            conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], flags, _command(key, options))
             try:
                 for line in conversion.remove() if options["remove"] else conversion.write(options["stage"], options["inspect"]):
                     self.stdout.write(line)
@@ -61,8 +62,19 @@ class Command(BaseCommand):
                 raise CommandError(f"{'.'.join(key)} was left unchanged.\ndetail: {refusal}", returncode=EXIT_PLAN) from None
             except Failed as error:
                 raise CommandError(str(error), returncode=2) from None
+            except NotUtf8 as error:
+                raise CommandError(f"{error.filename}: {error.strerror}", returncode=2) from None
             for text in conversion.warnings:
                 self.stderr.write(f"warning: {text}")
+
+
+def _command(key: Key, options: Mapping[str, Any]) -> List[str]:
+    """This command for one migration, so that a fix can repeat it with a further answer."""
+    words = ["manage.py", "syzygysplit", ".".join(key), *["--inspect"] * options["inspect"]]
+    for name, default in (("database", DEFAULT_DB_ALIAS), ("syzygy", ""), ("stage", "")):
+        words += [f"--{name}", options[name]] if options[name] != default else []
+    words += [word for assignment in options["reverse"] for word in ("--reverse", assignment)]
+    return [*words, *(f"--flag={flag}" for flag in options["flag"])]
 
 
 def _find(loader: MigrationLoader, label: str) -> Key:

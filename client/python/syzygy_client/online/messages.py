@@ -1,0 +1,45 @@
+"""Rewords the messages of ``syzygy split`` for a Django user, who sees neither its temporary files nor its command line."""
+
+import re
+import shlex
+import textwrap
+from typing import List, Sequence
+
+_FILE = r"(?:\./)?\d{4}_\w+\.sql"
+_PLACE = rf"{_FILE}(?::\d+)*"
+_EXCERPT_WIDTH = 100
+
+
+def reworded(text: str, sql: str, command: Sequence[str] = ()) -> str:
+    """`sql` is the text of the file that was split. `command` is the ``syzygysplit`` command, with the user's answers so far."""
+    text = re.sub(r"(?m)^ +\d* \| .*\n?", "", text.strip())
+    text = re.sub(rf"syzygy split {_FILE}(.*)", lambda fix: shlex.join([*command, *_new_flags(shlex.split(fix[1]))]), text)
+    text = re.sub(r"(?m)^(  (?:fix|or): .*: )-- syzygy:stage (\w+)$", r'\1stage = "\2"', text)
+    text = re.sub(rf"(?m)({_FILE}:(\d+)\S* )(.*)", lambda one: one[1] + _with_statements(one[3], int(one[2]), sql), text)
+    return re.sub(rf"(?m)^syzygy: | \({_PLACE}\)|{_PLACE}:? (?:error: )?", "", text).strip()
+
+
+def _with_statements(problem: str, line: int, sql: str) -> str:
+    """Quotes the statements that it refers to by their position."""
+    lines = sql.split("\n")
+
+    def quoted(reference: "re.Match[str]") -> str:
+        number = int(reference[1] or line)
+        if not 0 < number <= len(lines):
+            return reference[0]
+        return f'"{textwrap.shorten(lines[number - 1].rstrip(";"), _EXCERPT_WIDTH, placeholder=" ...")}"'
+
+    return re.sub(r"\bthis statement\b|\bline (\d+)\b", quoted, problem)
+
+
+def _new_flags(words: List[str]) -> List[str]:
+    """What a fix adds to the command, as ``syzygysplit`` takes it. That is the last flag; the others repeat earlier answers."""
+    if not words:
+        return []
+    name, value = (words[-1], "") if words[-1].startswith("--") else words[-2:]
+    if name == "--database":
+        return ["--inspect"]
+    if name == "--reverse":
+        return [name, value]
+    # Even --stage is passed through, because the command's own flag may give the whole migration that stage and write no steps.
+    return [f"--flag={name}={value}" if value else f"--flag={name}"]
