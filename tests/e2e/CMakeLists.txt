@@ -61,12 +61,13 @@ syzygy_label(compare compare)
 
 syzygy_label(needs-migration-tools e2e_tools e2e_format_oracle e2e_format_steps e2e_verify_clients compare)
 syzygy_label(needs-drizzle e2e_format_oracle e2e_format_steps)
-syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic e2e_capture_sources e2e_docs_pages)
+syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic e2e_capture_sources e2e_capture_ordinary_changes e2e_docs_pages)
+syzygy_label(needs-prisma e2e_capture_ordinary_changes)
 syzygy_label(needs-helm e2e_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
 
 # These test scripts, documents and other tools. What e2e_install links against the library would have to be instrumented too.
-syzygy_label(no-sanitizer e2e_charts e2e_ci e2e_corpus e2e_deploy e2e_dev e2e_docs e2e_docs_architecture e2e_docs_examples e2e_docs_metrics e2e_docs_pages e2e_docs_recipes
+syzygy_label(no-sanitizer e2e_capture_ordinary_changes e2e_charts e2e_ci e2e_corpus e2e_deploy e2e_dev e2e_docs e2e_docs_architecture e2e_docs_examples e2e_docs_metrics e2e_docs_pages e2e_docs_recipes
   e2e_format_oracle e2e_grafana e2e_install e2e_proxies e2e_team_year e2e_tidy_changes e2e_tidy_tests e2e_tools e2e_wasm_hosts e2e_wasm_paths)
 # These depend on leases and timeouts that a program twenty times slower does not meet.
 syzygy_label(no-tsan e2e_capture_oracle e2e_continuous_delivery e2e_fault_oracle e2e_gate e2e_hostile e2e_kill_loop e2e_replicas e2e_restart e2e_restore

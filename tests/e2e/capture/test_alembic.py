@@ -62,13 +62,11 @@ class Capturing(AlembicTest):
                 op.create_index("accounts_name", "accounts", ["name"], postgresql_concurrently=True)"""
         project.write(3, "index", index, parents="r1")
         project.write(4, "merge", "pass", parents=("r2", "r3"))
-        self.ends(0, project.syzygy("capture"), "r4_merge.sql, a tool step because it sent no SQL")  # on a temporary server
+        self.assertNotIn("tool step", self.ends(0, project.syzygy("capture"), "r4_merge.sql").out)  # on a temporary server
         self.assertIn("-- syzygy:no-transaction", project.files("*index*")[0].read_text())
-        (merge,) = project.files("*merge*")
         database = self.database()
         self.ends(0, project.syzygy("migrate", "--local", "--to", "0040", database=database))
         self.assertCountEqual(sql(database, project.history), [("r2",), ("r3",)])
-        merge.write_text(merge.read_text().replace("-- syzygy:tool", "-- confirmed"))
         self.assertNotIn("Before you edit it", self.ends(0, project.syzygy("migrate", "--local", database=database)).err)
         self.assertEqual(sql(database, project.history), [("r4",)])
         self.ends(0, project.syzygy("migrate", "--local", "--revert-to", "0040", database=database))

@@ -111,7 +111,7 @@ class Sources(AlembicTest):
         mine = mine.rename(mine.with_name("0040_r3_coupon.sql"))
         self.capture(project, "--check")  # two heads are valid
         project.write(3, "coupon", coupon, parents="r2")
-        self.ends(65, project.syzygy("check"), "r3_coupon.py has changed", "Delete this file")
+        self.ends(65, project.syzygy("check"), "r3_coupon.py has changed", "syzygy split")
         without_hash(mine)
         self.ends(0, project.syzygy("check"))
         self.assertIn("follows another migration", self.capture(project, "--check", code=1).out)

@@ -1,6 +1,6 @@
 """Third-party programs that the tests run, at pinned versions. A program of the same name on PATH is never used.
 
-    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers] [alembic]
+    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers] [alembic] [prisma]
 
 ./dev runs that command before it starts ctest, so that downloads and compilation neither count against a test's timeout nor compete
 with it for the CPU. Under plain ctest, the first test that needs a program installs it.
@@ -240,7 +240,14 @@ class InstallError(Exception):
 
 
 def main() -> int:
-    installers = {"migration-tools": tools, "drizzle": drizzle, "helm": helm, "app-servers": app_servers, "alembic": alembic}
+    installers = {
+        "migration-tools": tools,
+        "drizzle": drizzle,
+        "helm": helm,
+        "app-servers": app_servers,
+        "alembic": alembic,
+        "prisma": prisma,
+    }
     parser = argparse.ArgumentParser(description="Install the third-party programs that the tests run.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(installers))
     names = parser.parse_args().names
