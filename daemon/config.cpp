@@ -147,7 +147,7 @@ std::vector<Setting> settings() {
        state, text(&Config::replay_directory)},
       {"poll", "DURATION", "how often to check a shared store for changes whose notification was missed [2s]", state,
        duration([](Config& c) -> Duration& { return c.poll; }, Duration{100})},
-      {"lease", "DURATION", "how long a party may be unresponsive before it is considered lost [15s]", rules,
+      {"lease", "DURATION", "how long a region may be unresponsive before it is considered lost [15s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lease; }, Duration{100})},
       {"lease-max", "DURATION", "the longest lease that a client may request [5m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.lease_max; }, Duration{100})},
@@ -160,9 +160,9 @@ std::vector<Setting> settings() {
        duration([](Config& c) -> Duration& { return c.kill_after; })},
       {"linger", "DURATION", "how long a finished round answers late and retrying callers [10m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.linger; })},
-      {"decline", "DURATION", "how long a party that could not reach the database is not elected [5s]", rules,
+      {"decline", "DURATION", "how long a region that could not reach the database is not elected [5s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.decline; })},
-      {"timeout", "DURATION", "how long a party waits if its request has no timeout [30m]", rules,
+      {"timeout", "DURATION", "how long a region waits if its request has no timeout [30m]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.wait_default; })},
       {"presence-lease", "DURATION", "how long an instance may not report before it is considered silent [90s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.presence_lease; }, Duration{1'000})},
@@ -170,7 +170,7 @@ std::vector<Setting> settings() {
        duration([](Config& c) -> Duration& { return c.barriers.lease; }, Duration{100})},
       {"barrier-linger", "DURATION", "the same as --linger, for plain barriers [10m]", rules,
        duration([](Config& c) -> Duration& { return c.barriers.linger; })},
-      {"parties-max", "N", "maximum parties per round [1000]", limits,
+      {"parties-max", "N", "maximum regions per round [1000]", limits,
        [](Config& config, std::string_view value) -> Result<void> {
          const auto read = SYZYGY_TRY(read_count(value, 1, 100'000));
          config.rounds.parties_max = config.barriers.parties_max = read;
@@ -534,9 +534,10 @@ void add_token_commands(CLI::App& app, TokenCommand& command) {
   };
   CLI::App* add = one("add", "Create a token and print it once; the file stores only its hash", Kind::kAdd);
   add->add_option("name", command.name, "Name of the identity, e.g. eu-west")->required();
-  add->add_option("--role", command.role,
-                  "viewer (reads status), reporter (reports instances), party (joins rounds), operator (aborts and "
-                  "resolves rounds), admin")
+  add->add_option(
+         "--role", command.role,
+         "viewer (reads status), reporter (reports instances), party (a region; joins rounds), operator (aborts and "
+         "resolves rounds), admin")
       ->check(CLI::IsMember({"viewer", "reporter", "party", "operator", "admin"}))
       ->type_name("ROLE");
   add->add_option("--targets", command.targets, "The targets and barriers that it may use: orders-*,billing; all: '*'")

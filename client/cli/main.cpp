@@ -1,6 +1,5 @@
 // syzygy: the command line client that runs in each cluster's pipeline.
 #include <signal.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <set>
@@ -11,6 +10,7 @@
 #include "base/standard_streams.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/progress_reporter.h"
+#include "client/cli/output/terminal.h"
 #include "client/cli/program.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
@@ -39,8 +39,8 @@ void listen_to_signals() {
 }
 
 int columns() {
-  winsize size{};
-  return ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 80;
+  const std::size_t width = syzygy::cli::terminal_columns(STDERR_FILENO);
+  return width == 0 ? 80 : static_cast<int>(width);
 }
 
 // These commands start by reading files and planning. Both can be slow, and neither checks the StopSource.

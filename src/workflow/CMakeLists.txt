@@ -4,7 +4,8 @@ syzygy_library(syzygy_workflow_portable
   context.cpp exit_codes.cpp failure.cpp no_database.cpp project.cpp
   check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/merged_checks.cpp check/merged_directory.cpp check/problem.cpp
   check/stale_steps.cpp
-  edit/obstacles.cpp edit/recorded_answers.cpp edit/schema_before.cpp edit/split.cpp edit/withdraw.cpp
+  edit/branch_migrations.cpp edit/chosen_fix.cpp edit/obstacles.cpp edit/schema_before.cpp edit/split.cpp edit/split_answers.cpp
+  edit/split_drafts.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/release_verdict.cpp pending/steps_checks.cpp
   text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp)
@@ -18,7 +19,7 @@ syzygy_library(syzygy_workflow
   native_database.cpp
   check/inspected_target.cpp check/live_schema.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/verification.cpp
   daemon/activity_outbox.cpp daemon/activity_reporter.cpp daemon/calls.cpp daemon/coded_messages.cpp daemon/convert.cpp daemon/summaries.cpp
-  edit/capture.cpp edit/split_guards.cpp
+  edit/capture.cpp edit/recapture.cpp edit/split_guards.cpp
   pending/accepted.cpp pending/amended_steps.cpp pending/default_schema.cpp pending/listing.cpp pending/local_database.cpp pending/migrations.cpp
   pending/half_finished.cpp
   release/awaited.cpp release/compatibility.cpp release/deploy_check.cpp release/image_check.cpp release/manifest.cpp release/release_reader.cpp

@@ -192,6 +192,7 @@ struct SplitRequest {
   std::string file;
   std::string since;  // a git revision; used if there is no file
   bool check = false;
+  bool precedes_verdict = false;  // report nothing that `check` is about to
   bool organize = false;
   bool bridge_renames = false;
   bool allow_triggers = false;
@@ -208,6 +209,7 @@ struct CheckOptions {
   std::string database;  // only from the command line
   bool strict = false;
   std::string schema_flag = {};  // a flag on the command line that asks for the check of the schema file
+  bool names_directory = false;  // on the command line
 };
 
 struct WithdrawOptions {
@@ -221,6 +223,7 @@ struct CaptureRequest {
   std::string baseline;             // the path of a dump
   std::vector<std::string> accept;  // numbers of captured files, or "all"
   Duration time_limit{600'000};
+  bool replaces_outdated = false;  // capture the branch's own changed migrations again
 };
 
 }  // namespace syzygy::workflow

@@ -52,6 +52,8 @@ class DatabaseAccess {
   // Replays the migrations in a temporary database, and compares the result with the schema file. Fails if a migration
   // cannot be replayed for a reason outside the branch.
   [[nodiscard]] virtual Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const = 0;
+  // Writes or replaces the captured files of the branch's migrations, as in edit/capture.h.
+  [[nodiscard]] virtual Attempt<void> capture_branch(const Context& context, const std::string& base) const = 0;
   // Warns of each privilege that the connected role lacks for the pending steps, unless it owns no table at all.
   virtual void check_privileges(const Context& context) const = 0;
   // Adds the database's rows that pending constraints would reject.

@@ -7,6 +7,7 @@
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/live_schema.h"
 #include "workflow/check/schema_file.h"
+#include "workflow/edit/capture.h"
 #include "workflow/edit/split_guards.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/text/row_check_text.h"
@@ -50,6 +51,15 @@ Attempt<void> NativeDatabase::compare_schema_file(const Context& context, CheckR
   return {};
 }
 
+Attempt<void> NativeDatabase::capture_branch(const Context& context, const std::string& base) const {
+  CaptureRequest request;
+  request.base = base;
+  request.replaces_outdated = true;
+  const auto files = SYZYGY_TRY(capture_migrations(context, request));
+  for (const capture::CapturedFile& file : files) context.reporter.info(captured_text(context.config, file));
+  return {};
+}
+
 // Only a warning, because the pipeline may migrate as another role.
 void NativeDatabase::check_privileges(const Context& context) const {
   const auto report = privilege_report(context);
@@ -74,9 +84,8 @@ Attempt<void> NativeDatabase::check_rows(const Context& context, Duration time_l
   }
   for (const rows::RowCheck& check : *checks) {
     if (check.outcome != rows::RowCheck::Outcome::kViolated) continue;
-    report.problems.push_back({"ROWS_VIOLATE", sanitize_line(check.file), std::to_string(check.line),
-                               row_check_text(check),
-                               std::string(check.reversed.empty() ? "" : migration::kLossyReverse)});
+    report.problems.push_back(problem_in("ROWS_VIOLATE", sanitize_line(check.file), row_check_text(check), check.line));
+    if (!check.reversed.empty()) report.problems.back().diagnostic.rule = migration::kLossyReverse;
   }
   report.rows = std::move(*checks);
   return {};

@@ -38,6 +38,13 @@ Attempt<void> NoDatabase::compare_schema_file(const Context& context, CheckRepor
   return {};
 }
 
+Attempt<void> NoDatabase::capture_branch(const Context& context, const std::string&) const {
+  context.reporter.warn(
+      "nothing is captured, because that needs a temporary database. For new or changed migrations, "
+      "run syzygy split in the container");
+  return {};
+}
+
 Attempt<void> NoDatabase::check_rows(const Context&, Duration, CheckReport&) const {
   return or_exit(kExitUsage, require("--rows"));
 }

@@ -22,6 +22,7 @@ class NoDatabase : public DatabaseAccess {
                                         const migration::SplitResult& split, bool is_settled) const override;
   [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
   void check_privileges(const Context&) const override {}  // the flags that lead here are refused earlier
+  [[nodiscard]] Attempt<void> capture_branch(const Context& context, const std::string& base) const override;
   [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,
                                          CheckReport& report) const override;
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "applier/backfill/key_choice.h"
 #include "applier/backfill/pace.h"
+#include "db/backfilling.h"
 #include "history/backfill_record.h"
 #include "migration/plan/plan.h"
 #include "migration/source/markers.h"
@@ -107,7 +107,7 @@ TEST(BackfillMarkers, HaveTwoOptions) {
 TEST(KeyChoice, TakesTheFirstKeyThatNothingSets) {
   const auto choose = [](const char* statement, const char* trigger) {
     const db::TableFacts table{.keys = {{"id"}, {"a", "b"}}, .triggers = {{"tr", trigger}}};
-    const auto key = choose_key(kPg, migration::read_batched(kPg, statement).value(), table, {});
+    const auto key = migration::choose_key(kPg, migration::read_batched(kPg, statement).value(), table, {});
     return key ? migration::join_key(*key) : key.error();
   };
   EXPECT_EQ(choose("UPDATE t SET n = id", "BEGIN IF NEW.id = 1 THEN NEW.n := 2; END IF; END"), "id");

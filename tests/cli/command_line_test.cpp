@@ -252,8 +252,8 @@ TEST_F(CommandLine, ExcuseTakesItsTargetByPositionOrByFlag) {
     EXPECT_EQ(settings(words).target, "orders");
     EXPECT_EQ(arguments<TargetArgs>(words).excuse_party, "ap");
   }
-  EXPECT_THAT(refusal({"target", "excuse", "orders"}), HasSubstr("TARGET PARTY"));
-  EXPECT_THAT(refusal({"target", "excuse", "a", "b", "--target", "c"}), HasSubstr("TARGET PARTY"));
+  EXPECT_THAT(refusal({"target", "excuse", "orders"}), HasSubstr("TARGET REGION"));
+  EXPECT_THAT(refusal({"target", "excuse", "a", "b", "--target", "c"}), HasSubstr("TARGET REGION"));
 }
 
 TEST_F(CommandLine, AnExpiryOfZeroIsAnAction) {

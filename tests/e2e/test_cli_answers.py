@@ -49,8 +49,8 @@ class BranchTest(unittest.TestCase):
 
 class SplitTest(BranchTest):
     def test_the_stage_of_an_update_does_not_accept_a_late_key(self):
-        self.assertRegex(self.split(UPDATE + DROP_KEY, code=REFUSED), r"\nWith either stage: .*:2:1: drops the unique")
-        self.assertIn("If so, pass --stage 2=post_deploy", self.split(UPDATE + DROP_KEY, "post_deploy", code=REFUSED))
+        self.assertRegex(self.split(UPDATE + DROP_KEY, code=REFUSED), r"(?s)--stage 1=post_deploy\n.*:2:1: error: drops the unique")
+        self.assertIn("--stage post_deploy --stage 2=post_deploy\n", self.split(UPDATE + DROP_KEY, "post_deploy", code=REFUSED))
         self.split(UPDATE + DROP_KEY, "pre_deploy", "2=post_deploy")
         self.assertEqual([self.stages_with(text) for text in ("UPDATE", "one_size")], [["pre_deploy"], ["post_deploy"]])
 
@@ -67,7 +67,7 @@ class SplitTest(BranchTest):
         self.split("-- syzygy:ignore late-unique-drop because sizes stay unique\n" + both.format("text"), "post_deploy")
 
     def test_questions_that_are_asked_together_can_be_answered_together_or_apart(self):
-        self.assertRegex(self.split(UPDATE + CONVERT, code=REFUSED), r"\nAlso: .*:2:1: changes the type.*\n.*--stage 1=STAGE")
+        self.assertRegex(self.split(UPDATE + CONVERT, code=REFUSED), r"(?s)--stage 1=post_deploy\n.*:2:1: error: changes the type.*--stage 2=")
         self.assertIn("answers the questions about lines 1, 2", self.split(UPDATE + CONVERT, "post_deploy"))
         self.split(UPDATE + CONVERT, "1=pre_deploy", "2=post_deploy")
         self.assertEqual([self.stages_with(text) for text in ("UPDATE log", "RENAME")], [["pre_deploy"], ["post_deploy"]])
@@ -106,7 +106,7 @@ class SplitTest(BranchTest):
 class CheckTest(BranchTest):
     def test_no_marker_is_offered_if_either_would_break_a_release(self):
         said = self.check("ALTER TABLE items ADD born date;\nDROP TABLE log;\n")
-        self.assertRegex(said, r"run syzygy split .*\nWith pre_deploy: .*drops table log.*\nWith post_deploy: .*adds column born")
+        self.assertIn("fix: syzygy split ", said)
         self.assertNotRegex(said, "syzygy:stage|stages.override")
 
     def test_only_the_marker_that_works_is_offered(self):
@@ -114,8 +114,8 @@ class CheckTest(BranchTest):
         self.assertIn("-- syzygy:stage pre_deploy", said)
         self.assertNotRegex(said, 'syzygy:stage post_deploy|= "post_deploy"')
 
-    def test_a_marker_is_offered_with_the_questions_that_it_would_answer(self):
-        self.assertRegex(self.check(UPDATE + DROP_KEY), r"With post_deploy: .*Does new code work while it is still enforced\?")
+    def test_no_marker_is_offered_that_would_answer_an_unseen_question(self):
+        self.assertNotIn("syzygy:stage", self.check(UPDATE + DROP_KEY))
 
     def test_each_of_several_questions_is_offered_its_own_answer(self):
         said = self.check(DROP_KEY + ADD_KEY)

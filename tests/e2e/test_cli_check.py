@@ -55,7 +55,7 @@ class Check(unittest.TestCase):
     def test_a_required_column_is_sent_to_split_and_not_asked_for_a_stage(self):
         self.migration("0003_plan", "ALTER TABLE users ADD COLUMN plan text NOT NULL;\n")
         report = self.check(code=65)
-        self.assertIn("Run syzygy split", report)
+        self.assertIn("fix: syzygy split", report)
         self.assertNotIn("syzygy:stage", report)
 
     def test_a_replaced_column_gets_no_advice_that_would_empty_it(self):

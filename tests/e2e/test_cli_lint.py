@@ -69,7 +69,7 @@ class OutputsTest(Lint):
             "migrations/0002_index.sql:2:1: error: builds an index on table users while blocking writes to it [create-index]\n"
             "  2 | CREATE INDEX users_name ON users (name);\n"
             "    | ^~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~~\n"
-            "  why: PostgreSQL scans the whole table under a SHARE lock",
+            "  fix:\n      -- syzygy:no-transaction\n",
             out,
         )
         self.assertIn("  1 | /* \u00e4 */ CREATE INDEX users_note ON users (note);\n    |         ^~~~", out)
@@ -206,7 +206,7 @@ class ChoosingTest(Lint):
         self.assertEqual((found["rule"], found["line"], found["column"]), ("unreadable", 1, 1))
         self.assertIn("larger than 256 MiB", found["message"])
         out = self.lint("migrations").out
-        self.assertIn("[unreadable]\n  why: ", out)  # and no caret below nothing
+        self.assertIn("[unreadable]\n  fix: ", out)  # and no caret below nothing
         (run,) = json.loads(self.lint("migrations", "--output", "sarif").out)["runs"]
         self.assertEqual(run["results"][0]["locations"][0]["physicalLocation"]["region"]["startLine"], 1)
 

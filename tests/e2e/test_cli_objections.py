@@ -70,7 +70,7 @@ class Objections(StepsTest):
         (project.dir / "0003_drop.sql").write_text("ALTER TABLE users DROP" + drop)
         [problem] = self.problems(project)
         self.assertEqual((problem["rule"], problem["file"]), ("one-way-copy", "migrations/0003_drop.sql"))
-        self.assertIn(f"syzygy split {SOURCE} with --reverse", problem["message"])
+        self.assertIn(f"syzygy split {SOURCE} --fill users.years=follow --reverse", problem["message"])
         self.ends(65, project.run("split", SOURCE, "--fill", "follow"), f"{SOURCE}:2:", "-- syzygy:ignore one-way-copy")
         self.assertIn("Nothing copies back", self.ends(0, project.run(*PRE_DEPLOY)).err)
         self.answer(project, problem)
@@ -112,9 +112,9 @@ class Objections(StepsTest):
         project = self.started()
         self.split(project, "ALTER TABLE users ALTER COLUMN visits TYPE bigint;\n")
         [problem] = self.problems(project)
-        setting = re.search(r"set (.*) under (\S+) in syzygy.toml", problem["message"])
+        setting = re.search(r"under (\S+) in syzygy.toml: (.*)", problem["message"])
         with (project.root / "syzygy.toml").open("a") as settings:
-            settings.write(f"{setting[2]}\n{setting[1]}\n")
+            settings.write(f"{setting[1]}\n{setting[2]}\n")
         self.ends(0, project.run(*CHECK, "--strict"))
 
     def test_a_lock_without_a_recipe_fails_check_but_not_migrate(self):
@@ -122,7 +122,7 @@ class Objections(StepsTest):
         (project.root / SOURCE).write_text("ALTER TABLE users SET UNLOGGED;\n")
         [problem] = self.problems(project)
         self.assertEqual(problem["reason"], "BLOCKS_TABLE")
-        self.ends(0, project.run("split", SOURCE), "no recipe", "-- syzygy:ignore set-logged")
+        self.ends(0, project.run("split", SOURCE), "syzygy explain set-logged", "-- syzygy:ignore set-logged")
         self.ends(0, self.deploy(project, "--pre-deploy"), "warning", "1 applied")
         self.answer(project, problem)
         self.ends(0, project.run(*CHECK, "--strict"))

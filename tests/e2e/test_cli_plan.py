@@ -5,6 +5,7 @@ Run by ctest (e2e_cli_plan) through in_venv.py.
 
 import json
 import os
+import re
 import subprocess
 import unittest
 from typing import Any, Dict
@@ -69,9 +70,13 @@ class PlanTest(CliTest):
         )
         done = syzygy("plan", site.dir, "--pre-deploy", "--output", "json")
         self.assertEqual(done.code, 65, done.out)
-        for says in ("0002_mixed.sql:1:1 creates table a, ", "0002_mixed.sql:2:1 creates table b (pre_deploy), and ", "0002_mixed.sql:3:1 drops table users, ",
-                     "0002_mixed.sql:4:1 drops column y of table x (post_deploy)", "0003_fill.sql:1:1 updates rows of table users", "syzygy split ",
-                     "-- syzygy:stage pre_deploy", "under [stages.override]: \"0002\" = \"pre_deploy\"", "without --pre-deploy"):  # fmt: skip
+        for says in (
+            "0002_mixed.sql:3:1: error: migration 0002 belongs to both stages",
+            "0003_fill.sql:1:1: error: ",
+            "fix: syzygy split ",
+            "-- syzygy:stage pre_deploy",
+            '"0003" under [stages.override]',
+        ):
             self.assertIn(says, done.err)
         error = self.json(done)["error"]
         self.assertEqual((error["reason"], error["id"], error["line"]), ("STAGE_AMBIGUOUS", "0002", "3"))
@@ -88,7 +93,7 @@ class PlanTest(CliTest):
         ):
             asked = syzygy("plan", site.dir, flag)
             self.assertEqual(asked.code, 65, asked.out)
-            line = next(line.strip() for line in asked.err.splitlines() if " = " in line)
+            line = re.search(r'stages_after = "\w+"', asked.err)[0]
             self.assertEqual(line, f'stages_after = "{settled}"')
             with open(config, "w") as file:
                 file.write(line + '\n[stages]\nnew_constraint = "post_deploy"\n')
@@ -223,10 +228,10 @@ class CheckTest(unittest.TestCase):
     def test_a_merged_file_that_changes_or_goes(self) -> None:
         repository = self.repository(m0001_users=USERS, m0002_other=OTHER)
         repository.branch(m0001_users=USERS + " ")
-        self.refused(repository, "0001_users.sql: this migration is already on main, and this branch changes it", "git checkout main -- ")
+        self.refused(repository, "0001_users.sql: error: this migration is already on main, and this branch changes it", "git checkout main -- ")
         os.rename(os.path.join(repository.dir, "0002_other.sql"), os.path.join(repository.dir, "0003_other.sql"))
         repository.commit()
-        self.refused(repository, "0002_other.sql: this migration is already on main, and this branch removes or renames it")
+        self.refused(repository, "0002_other.sql: error: this migration is already on main, and this branch removes or renames it")
 
     def test_a_repeatable_migration_may_change(self) -> None:
         repository = self.repository()
@@ -301,7 +306,7 @@ class CheckTest(unittest.TestCase):
         self.assertEqual(done.code, 65, done.err)
         self.assertIn(",line=1,title=MERGED_CHANGED::", done.out)
         self.assertIn(f"file={os.path.basename(repository.dir)}/0002_mixed.sql,line=2,title=STAGE_AMBIGUOUS::", done.out)
-        self.assertIn("0003_fill.sql:1:1 updates rows", done.out)
+        self.assertIn("0003_fill.sql:1:1: the stage of migration 0003 cannot be inferred: it updates rows", done.out)
         answer = json.loads(repository.check("--output", "json").out)
         self.assertEqual([problem["reason"] for problem in answer["problems"]], ["MERGED_CHANGED", "STAGE_AMBIGUOUS", "STAGE_AMBIGUOUS"])
 

@@ -117,7 +117,7 @@ echo 'ALTER TABLE users RENAME COLUMN name TO full_name;' > migrations/0002_name
 git commit -qm rename || echo refused
 syzygy split migrations/0002_name.sql --bridge-renames && git add . && git commit -qm rename && echo committed
 """
-        output = Block("text", "migrations/0002_name.sql:1:19: renames column name ...\nrefused\ncommitted\n")
+        output = Block("text", "migrations/0002_name.sql:1:19: error: renames column name ...\nrefused\ncommitted\n")
         self.follow([Block("sh", self.PROJECT), Block("sh", commits), output], PORTABLE=os.environ["SYZYGY_PORTABLE"])
 
 

@@ -748,7 +748,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users RENAME TO people;", "--bridge-renames"),
             ("ALTER TABLE users ALTER COLUMN id TYPE text;", "the column owns a sequence"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
-            ("UPDATE users SET age = 1;", "--stage pre_deploy or --stage post_deploy"),
+            ("UPDATE users SET age = 1;", "When can it run?"),
             ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "ALTER COLUMN note TYPE int4 USING note::int4"),
         ):  # fmt: skip
             with self.subTest(change):
@@ -830,7 +830,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         alone = self.site(m0002_change="ALTER TABLE users RENAME COLUMN name TO full_name;\n")
         refused = self.split(alone, "--bridge-renames")
         self.assertEqual(refused.code, 65, refused.err)
-        self.assertIn("pass --database", refused.err)
+        self.assertIn("--database URL", refused.err)
         done = self.split(alone, "--bridge-renames", "--database", site.database)
         self.assertEqual(done.code, 0, done.err)
         self.assertIn("ADD COLUMN full_name text", self.text(alone, "0002_change.sql"))
@@ -1060,13 +1060,13 @@ class SqliteTest(SplitCase):
             ("ALTER TABLE users ADD COLUMN at text DEFAULT CURRENT_TIMESTAMP;", (), "UPDATE users SET at = CURRENT_TIMESTAMP WHERE at IS NULL"),
             ("ALTER TABLE users ADD COLUMN at text DEFAULT (hex(randomblob(8)));", (), "only a constant default"),
             ("ALTER TABLE users DROP COLUMN email;", (), "NOT NULL without a default"),
-            ("ALTER TABLE users RENAME COLUMN name TO full_name;", ("--bridge-renames",), "expand, contract"),
+            ("ALTER TABLE users RENAME COLUMN name TO full_name;", ("--bridge-renames",), "keep the name"),
             ("ALTER TABLE users RENAME TO people;", (), "keep the name"),
-            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "--stage pre_deploy or --stage post_deploy"),
+            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "When can it run?"),
             (both, (), "rebuild twice"),
             (gone, (), "NOT NULL without a default"),
-            (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "Pass --stage pre_deploy or --stage post_deploy"),
-            ("UPDATE users SET age = 1;", (), "--stage pre_deploy or --stage post_deploy"),
+            (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "the rebuild adds column level"),
+            ("UPDATE users SET age = 1;", (), "When can it run?"),
             ("-- syzygy:no-transaction\nCREATE INDEX by_age ON users (age);\nDROP TABLE customers;\n", (), "outside a transaction cannot be split"),
         ):  # fmt: skip
             with self.subTest(change):

@@ -63,7 +63,7 @@ class TypeChangeTest(ContractTest):
 
     def test_the_alternative_in_the_question_works(self):
         question = self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES)
-        self.pre_deploy(question.split("and split it: ")[1], "--reverse", "price = price_new / 100.0", base=PRICES)
+        self.pre_deploy(question.split("use a new name: ")[1], "--reverse", "price = price_new / 100.0", base=PRICES)
         self.execute("INSERT INTO items (id, price) VALUES (3, 19.99); INSERT INTO items (id, price_new) VALUES (4, 1999)")
         self.assertEqual(self.finish("price_new"), [1000, 2000, 1999, 1999])
 
@@ -257,7 +257,7 @@ class OrderTest(ContractTest):
     def test_a_check_that_rejects_new_code_until_it_is_replaced_is_a_question(self):
         base = ITEMS + "ALTER TABLE items ADD CONSTRAINT known CHECK (code IN ('a', 'b'));"
         change = "ALTER TABLE items DROP CONSTRAINT known, ADD CONSTRAINT known CHECK (code IN ('a', 'c'));"
-        self.assertIn("If so, pass --stage post_deploy", self.refusal(change, base=base))
+        self.assertIn("--stage post_deploy\n", self.refusal(change, base=base))
         self.split(change, *LATE, base=base)
 
     def test_a_failed_validation_leaves_every_column(self):

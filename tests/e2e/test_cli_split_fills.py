@@ -33,7 +33,7 @@ class FillTest(StepsTest):
 
     def offers(self, project: Project, change: str, *answers: str) -> list[str]:
         (project.root / SOURCE).write_text(change)
-        return re.findall(r"--fill (\w+=\w+):", self.ends(65, project.run("split", SOURCE, *answers)).err)
+        return re.findall(r"--fill (\w+=\w+)\n", self.ends(65, project.run("split", SOURCE, *answers)).err)
 
 
 class InputThatStaysTest(FillTest):
@@ -138,7 +138,7 @@ class OwnTriggerTest(FillTest):
                 project = self.started(base=POSTS + earlier)
                 change = "ALTER TABLE posts ADD digest text;\n" + FUNCTION("ASSERT NEW.digest IS NOT NULL;") + drop + TRIGGER("INSERT")
                 (project.root / SOURCE).write_text(change)
-                self.ends(65, project.run("split", SOURCE), "can reject old code's writes", "pass --stage post_deploy")
+                self.ends(65, project.run("split", SOURCE), "can reject old code's writes", "--stage post_deploy\n")
                 self.split(project, change, "--stage", "post_deploy")
                 self.ends(0, project.run("check", "--base", "main"))
                 self.ends(0, project.run(*LOCAL, "--pre-deploy"))

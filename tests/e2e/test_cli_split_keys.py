@@ -146,7 +146,7 @@ class MessagesTest(SplitFilesTest):
         )
         done = self.try_split()
         self.assertEqual(done.code, REFUSED)
-        self.assertRegex(done.err, r"(?s)--bridge-renames.*After that: .*--default phone=.*After that: .*TimeZone")
+        self.assertRegex(done.err, r"(?s)--bridge-renames.*--default phone=.*TimeZone")
 
     def test_a_lock_hazard_without_a_recipe_is_reported(self):
         self.project.write(m0001_base=ITEMS, m0002_change="ALTER TABLE items ADD COLUMN position serial;")

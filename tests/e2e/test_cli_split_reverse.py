@@ -195,7 +195,7 @@ class AdviceTest(ReverseTest):
         self.project.write(m0002_change=LOCALE + "ALTER TABLE items ADD size int;\n")
         refused = syzygy(*split, env=env)
         self.assertEqual(refused.code, 65, refused.err)
-        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("run: syzygy ")[2]), env=env).err)
+        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("if so: syzygy ")[2].splitlines()[0]), env=env).err)
         self.project.write(m0002_change="ALTER TABLE items ADD size int;\nCREATE INDEX ON items (size);\n")
         self.assertEqual(syzygy(*split, env=env).code, 0)
 
@@ -222,8 +222,8 @@ class AdviceTest(ReverseTest):
             (CENTS + DROP_PRICE, "price = cents / tax", "reads column tax", PRICES),
             (CENTS + DROP_PRICE, "price = cents * random()", "is volatile", PRICES),
             (CENTS + DROP_PRICE, EUROS[1], "trigger cap fires on UPDATE OF", PRICES + TRIGGER.format("OF price")),
-            (both + "ALTER TABLE items DROP price, DROP tax;", EUROS[1], 'Add --reverse "tax = EXPRESSION"', PRICES),
-            (GIVEN + "CREATE INDEX ON items (given);\n" + FAMILY + DROP_NAME, JOIN_NAME[1], "Move it below", NAMES),
+            (both + "ALTER TABLE items DROP price, DROP tax;", EUROS[1], '--reverse "tax = EXPRESSION"', PRICES),
+            (GIVEN + "CREATE INDEX ON items (given);\n" + FAMILY + DROP_NAME, JOIN_NAME[1], "move it below", NAMES),
         ):
             with self.subTest(message):
                 self.assertIn(message, self.refusal(change, "--reverse", reverse, base=base))

@@ -89,7 +89,7 @@ class Rebases(StaleStepsTest):
         project = self.branched(WIDEN)
         self.merge_theirs(project, INDEX)
         git(project, "switch", "mine")
-        self.ends(65, project.run(*CHECK), "Rebase on main")
+        self.ends(65, project.run(*CHECK), "rebase on main")
         git(project, "merge", "--no-edit", "main")
         self.ends(1, project.run("split", "--since", "main", "--check"))
         self.ends(0, project.run("split", "--since", "main"), f"rewrote {MY_STEPS}")

@@ -57,13 +57,11 @@ class Writing(StepsTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT to_regtype('mood')"), [(None,)])
 
-    def test_a_line_is_answered_for_a_branch_only_if_it_has_one_migration(self):
+    def test_a_line_is_answered_in_the_file_that_asks_about_it(self):
         project = self.started()
         (project.root / SOURCE).write_text(INDEX + "UPDATE users SET visits = 0;\n")
         answer = ("split", "--since", "main", "--stage", "2=post_deploy")
         (project.dir / "0003_next.sql").write_text(RENAME)
-        self.ends(2, project.run(*answer), "pass that file")
-        (project.dir / "0003_next.sql").unlink()
         self.ends(0, project.run(*answer), STEPS)
 
     def test_two_branches_merge_without_a_conflict(self):
@@ -93,13 +91,11 @@ class Writing(StepsTest):
         project.sql("CREATE VIEW counted AS SELECT visits FROM users")
         self.ends(65, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "counted")
 
-    def test_steps_with_answers_print_the_command_that_checks_them(self):
+    def test_steps_with_answers_are_checked_against_a_database(self):
         project = self.started()
         self.split(project, RENAME, "--bridge-renames")
         project.sql("CREATE PUBLICATION everything FOR TABLE users")
-        url = project.env["DATABASE_URL"]
-        command = self.ends(0, project.run("split", SOURCE, "--database", url)).err.partition("repeat its answers: ")[2]
-        self.ends(65, project.shell(command.replace("URL", f"'{url}'")), "publi")
+        self.ends(65, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "publi")
 
     def test_steps_that_are_no_longer_needed_are_removed(self):
         project = self.started()

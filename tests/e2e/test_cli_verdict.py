@@ -56,7 +56,7 @@ class VerdictTest(SplitFilesTest):
 
     def test_a_replaced_column_is_refused_until_it_is_ignored(self):
         self.release(m0002_change=REPLACE)
-        self.assertRegex(self.migrate("--pre-deploy", code=REFUSED), r"(?s)values will be lost.*After that: .*cannot infer the stage")
+        self.assertRegex(self.migrate("--pre-deploy", code=REFUSED), r"(?s)cannot infer the stage.*values will be lost")
         self.project.write(m0002_change="-- syzygy:stage post_deploy\n" + REPLACE)
         self.assertIn("ALTER COLUMN code TYPE varchar(500);", self.migrate("--pre-deploy", code=REFUSED))
         self.project.write(m0002_change="-- syzygy:stage post_deploy\n-- syzygy:ignore replaced-column because it is a cache\n" + REPLACE)
@@ -71,7 +71,7 @@ class VerdictTest(SplitFilesTest):
 
     def test_a_question_is_a_warning(self):
         self.release(m0002_note=ADD_NOTE + "UPDATE items SET note = code;")
-        self.assertRegex(self.migrate("--pre-deploy"), r"warning: .*fills the new column note.*\?")
+        self.assertRegex(self.migrate("--pre-deploy"), r"(?s)warning: .*fills the new column note.*\?")
         self.assertEqual(self.values("note"), ["a", "b"])
 
     def test_a_new_enum_value_may_be_named_as_text(self):
@@ -106,13 +106,13 @@ class SplitAnswersTest(SplitFilesTest):
         base = ITEMS + "ALTER TABLE items ADD CONSTRAINT one_code UNIQUE (code);"
         change = "ALTER TABLE items DROP CONSTRAINT one_code, ADD UNIQUE (qty, code);\n"
         refusal = self.refusal(change, "--stage", "pre_deploy", base=base)
-        self.assertRegex(refusal, "stays post_deploy.*-- syzygy:ignore late-unique-drop because")
+        self.assertRegex(refusal, "(?s)-- syzygy:ignore late-unique-drop because.*stays post_deploy")
         (self.dir / "0002_change.sql").unlink()
         self.split("-- syzygy:ignore late-unique-drop because codes repeat next month\n" + change, "--stage", "pre_deploy", base=base)
 
     def test_a_new_key_serves_the_upserts_of_new_code_if_the_author_says_so(self):
         change = "ALTER TABLE items ADD UNIQUE (code);\n"
-        self.assertRegex(self.refusal(change), "ON CONFLICT.*pass --stage pre_deploy. If so, pass --stage post_deploy")
+        self.assertRegex(self.refusal(change), r"(?s)ON CONFLICT.*--stage pre_deploy\n  or: if so: .*--stage post_deploy")
         (self.dir / "0002_change.sql").unlink()
         self.split(change, "--stage", "pre_deploy")
         self.migrate("--pre-deploy")
@@ -179,7 +179,7 @@ class NeighboursTest(SplitFilesTest):
         for name, options in (("0010_rename.sql", ["--bridge-renames"]), ("0020_widen.sql", [])):
             done = syzygy("split", str(self.dir / name), *options)
             self.assertEqual(done.code, 0, done.err)
-        self.assertEqual(re.findall(r"warning: .*syzygy:ignore (\S+)", self.migrate("--pre-deploy")), ["prepared-result-type"])
+        self.assertEqual(re.findall(r"warning: .* \[(\S+)\]", self.migrate("--pre-deploy")), ["prepared-result-type"])
         self.assertIn("note text", self.columns())
         self.execute("INSERT INTO items (id, qty, code) VALUES (3, 30, 'c')")
         self.migrate("--post-deploy")

@@ -172,7 +172,7 @@ class Help(unittest.TestCase):
         commands = set(re.findall(r"^  ([a-z-]+)  ", syzygy("--help").out, re.MULTILINE))
         self.assertEqual(len(commands), 8)
         self.assertLess(commands, commands_of(help_of(program)))
-        for command, count in (("migrate", 12), ("check", 5), ("run", 6), ("split", 6)):
+        for command, count in (("migrate", 12), ("check", 5), ("run", 6), ("split", 3)):
             flags = flags_in(syzygy(command, "--help").out) - {"--help-all"}
             self.assertEqual(len(flags), count, command)
             self.assertLess(flags, flags_in(help_of(program, command)))
@@ -183,6 +183,10 @@ class Help(unittest.TestCase):
             text = help_of(os.environ["SYZYGY"], *words)
             todo += [[*words, name] for name in commands_of(text)]
             self.assertIn("Exit codes: ", text, words)
+            self.assertNotRegex(text, r"(?<![-\w])part(y|ies)\b", words)
+            short = syzygy(*words, "--help").out
+            self.assertIn(" --help-all for all ", short, words)
+            self.assertNotIn("--key-file", short, words)
         self.assertIn(["presence", "gate"], todo)
 
 

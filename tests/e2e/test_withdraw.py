@@ -104,7 +104,7 @@ class Checking(Branch):
         self.git.must("git mv migrations/0002_teams.sql migrations/0003_teams.sql")
         self.ends(0, self.git.run("syzygy check"))
         self.git.must("echo >> migrations/0001_users.sql")
-        self.ends(65, self.git.run("syzygy check"), "0001_users.sql: this migration is already on main")
+        self.ends(65, self.git.run("syzygy check"), "0001_users.sql: error: this migration is already on main")
 
     def test_bad_arguments_write_nothing(self):
         self.merged(m0002_fax=DROP_FAX, m0003_pager=DROP_PAGER)
@@ -232,7 +232,7 @@ class Formats(ProjectTest):
         path = at.dir / "meta/_journal.json"
         journal = json.loads(path.read_text())
         path.write_text(json.dumps({**journal, "entries": journal["entries"][2:]}))  # the files stay, and Drizzle skips them
-        self.ends(65, git.run("syzygy check"), "0001_step.sql: this migration is already on main", "with its entry in meta/_journal.json")
+        self.ends(65, git.run("syzygy check"), "0001_step.sql: error: this migration is already on main", "with its entry in meta/_journal.json")
         git.must("syzygy withdraw 0001 0000 --reason no")
         self.assertEqual(json.loads(path.read_text()), journal)
 

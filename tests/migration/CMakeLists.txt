@@ -1,5 +1,5 @@
 # Each list is one unity file, in which the names of anonymous namespaces must be unique. Some names occur in both.
-set(planning analysis_cache_test.cpp backfill_dependents_test.cpp conditions_test.cpp copy_rows_test.cpp directory_stages_test.cpp formats_test.cpp
+set(planning analysis_cache_test.cpp backfill_dependents_test.cpp conditions_test.cpp copy_rows_test.cpp diagnostic_test.cpp directory_stages_test.cpp formats_test.cpp
   hidden_characters_test.cpp json_test.cpp like_statements_test.cpp markers_test.cpp meaning_test.cpp newer_syntax_test.cpp placeholders_test.cpp
   non_atomic_test.cpp plan_test.cpp source_test.cpp split_test.cpp sqlite_replay_test.cpp stage_test.cpp steps_file_test.cpp
   tool_formats_test.cpp tool_order_test.cpp verdict_test.cpp)

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/join.h"
+#include "migration/rules/fixes.h"
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 
@@ -448,10 +449,9 @@ TEST(DropRule, StopsCheckAndSplitButNotMigrate) {
   ASSERT_EQ(objections.size(), 1);
   EXPECT_TRUE(objections[0].stops_split);
   EXPECT_FALSE(objections[0].stops_migrate || objections[0].answered_by_stage);
-  EXPECT_THAT(
-      describe(objections[0]),
-      AllOf(HasSubstr("103.sql:2:1: drops table notes"), HasSubstr("ALTER TABLE notes RENAME TO memos;"),
-            HasSubstr("-- syzygy:ignore dropped-data because REASON"), HasSubstr("run: syzygy explain dropped-data")));
+  EXPECT_THAT(describe(diagnostic_of(objections[0])),
+              AllOf(HasSubstr("103.sql:2:1: error: drops table notes"), HasSubstr("ALTER TABLE notes RENAME TO memos;"),
+                    HasSubstr("-- syzygy:ignore dropped-data because REASON")));
 }
 
 TEST(DropRule, DoesNotHideWhatMigrateRefuses) {
@@ -464,7 +464,8 @@ TEST(DropRule, DoesNotHideWhatMigrateRefuses) {
 TEST(DropRule, AsksWithoutTheRuleThatExplainsIt) {
   Project project({kBase}, {post("ALTER TABLE users DROP fax, DROP active, ADD telefax text")});
   ASSERT_EQ(project.objections().size(), 1);
-  EXPECT_THAT(project.objections()[0].fix, HasSubstr("ignore replaced-column because fax, active: REASON"));
+  EXPECT_THAT(project.objections()[0].fixes.back().code,
+              HasSubstr("ignore replaced-column because fax, active: REASON"));
   project.options.severities["replaced-column"] = Severity::kOff;
   ASSERT_EQ(project.objections().size(), 1);
   EXPECT_EQ(project.objections()[0].rule, "dropped-data");

@@ -116,7 +116,7 @@ TEST(Cleanups, AreAQuestionOnlyIfNewCodeMayNeedThem) {
                              "UPDATE t SET n = 0 WHERE n < 0; ALTER TABLE t ADD CHECK (n >= 0)",
                              "UPDATE t SET n = abs(n) WHERE n < 0; CREATE UNIQUE INDEX ON t (n)"}) {
     const std::string cleanup = std::string(change).substr(0, std::string(change).find(';'));
-    EXPECT_THAT(files_of(kCleanedTable, change), refusal("If it needs them clean")) << change;
+    EXPECT_THAT(files_of(kCleanedTable, change), refusal("if not, and old code tolerates")) << change;
     EXPECT_THAT(files_of(kCleanedTable, change, answering_line(Stage::kPreDeploy)),
                 AllOf(Contains(pre_deploy(cleanup)), Contains(post_deploy(cleanup))));
   }
@@ -557,7 +557,7 @@ TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
   EXPECT_THAT(files_of(table, fill + "SET NOT NULL"),
               AllOf(testing::Contains(pre_deploy("SET DEFAULT 1")), testing::Contains(post_deploy("DROP DEFAULT"))));
   EXPECT_THAT(files_of(table, fill + "SET DEFAULT 1"), Not(testing::Contains(HasSubstr("DROP DEFAULT"))));
-  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"), refusal("may come from either release"));
+  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"), refusal("either release may insert"));
   const std::string with_default = "ALTER TABLE t ADD b int;ALTER TABLE t ALTER b SET DEFAULT 2;";
   EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 2;DROP TABLE u"),
               ElementsAre(pre_deploy("UPDATE"), post_deploy("DROP TABLE")));
@@ -856,7 +856,7 @@ TEST(ReplacedEnums, AreRefusedWithAdviceIfThereIsADownMigration) {
   migration.down.emplace().text = "ALTER TYPE e ADD VALUE 'b'";
   const auto split = split_migration(migration, schema_after(kEnumTable), answering(Stage::kPostDeploy));
   ASSERT_FALSE(split);
-  EXPECT_THAT(split.error().message, HasSubstr("remove the down migration, rerun this command"));
+  EXPECT_THAT(split.error().message, HasSubstr("cannot divide the down migration; remove that"));
 }
 
 TEST(Recipes, UnnamedObjectsGetTheServersNames) {

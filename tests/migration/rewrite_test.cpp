@@ -402,7 +402,7 @@ TEST(Split, AnIndexThatIsBuiltAnewUnderItsNameIsRefused) {
   options.unclear = Stage::kPreDeploy;
   const auto same = split_migration(migration_of("DROP INDEX i;\nCREATE INDEX i ON t (a);\n"), Schema(), options);
   ASSERT_FALSE(same);
-  EXPECT_THAT(same.error().message, HasSubstr("Recipe: give the new index another name"));
+  EXPECT_THAT(same.error().message, HasSubstr("fix: give the new index another name"));
   EXPECT_FALSE(split_migration(migration_of("DROP INDEX i;\nCREATE TABLE u (a int);\nCREATE INDEX i ON u (a);\n"),
                                Schema(), options));
   const auto other = split_migration(migration_of("DROP INDEX i;\nCREATE INDEX k ON t (a);\n"), Schema(), options);
@@ -524,8 +524,7 @@ TEST(Split, ALongerTypeDoesNotCheckItsRowsUnderTheLock) {
   const auto unknown = split_last({"CREATE SCHEMA s CREATE TABLE t (a varchar(9) CHECK (a <> ''));\n",
                                    "ALTER TABLE s.t ALTER a TYPE varchar(20);\n"});
   ASSERT_FALSE(unknown);
-  EXPECT_THAT(unknown.error().message,
-              HasSubstr("Recipe: in one migration drop it, change the type, and add it again"));
+  EXPECT_THAT(unknown.error().message, HasSubstr("fix: drop it, change the type, and add it again"));
 }
 
 TEST(Split, AChangeOfTypeThatBuildsIndexesUsesACopy) {

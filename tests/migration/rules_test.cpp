@@ -180,7 +180,8 @@ TEST(Rules, ThatSayOldCodeBreaksShowHow) {
   for (const Rule* rule : all_rules()) {
     if (rule->group != HazardGroup::kBreaksOldCode) continue;
     for (const Example& example : rule->fires) {
-      const bool outside = example.sql.find("DROP DATABASE") != std::string_view::npos;
+      // Only the client fails on an unknown enum value.
+      const bool outside = example.sql.find("DROP DATABASE") != std::string_view::npos || rule->id == "new-enum-value";
       EXPECT_TRUE(outside || !example.breaks.empty() || !example.refused_as.empty()) << rule->id << ": " << example.sql;
     }
   }
@@ -188,8 +189,8 @@ TEST(Rules, ThatSayOldCodeBreaksShowHow) {
 
 // What the linter says of itself, of bad taste, or of a file's own ways back is nothing that a server could show.
 TEST(Rules, ThatSayNewCodeBreaksDataIsLostOrItCannotWorkShowHow) {
-  const std::set<std::string_view> of_ours = {"bad-ignore", "not-understood", "stage-ambiguous",
-                                              "unreadable", "unused-ignore",  "no-way-back"};
+  const std::set<std::string_view> of_ours = {"bad-ignore",    "not-understood", "stage-ambiguous",  "unreadable",
+                                              "unused-ignore", "no-way-back",    "backfill-obstacle"};
   for (const Rule* rule : all_rules()) {
     const bool shows = rule->group == HazardGroup::kBreaksNewCode || rule->group == HazardGroup::kCannotWork ||
                        rule->group == HazardGroup::kLosesData;

@@ -93,7 +93,7 @@ TEST_F(ToolOrder, DieselSortsVersionsAsText) {
   EXPECT_THAT(apply(), ElementsAre("20260305100000"));
   EXPECT_EQ(plan()->last_known, StepId{"20260305100000"});
   write("2026-01-06-100000_late/up.sql");
-  EXPECT_THAT(apply(), ElementsAre("OUT_OF_ORDER"));
+  EXPECT_THAT(apply(), ElementsAre("20260106100000"));  // it is independent, and Diesel would run it too
 }
 
 TEST_F(ToolOrder, ToAndRevertToFollowTheDirectory) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "migration/plan/plan.h"
+#include "migration/rules/fixes.h"
 #include "migration/rules/linter.h"
 #include "migration/source/markers.h"
 #include "migration/source/steps.h"
@@ -274,12 +275,11 @@ TEST(ReplacedColumn, IsNotSuspectedIfNothingIsLost) {
 }
 
 TEST(ReplacedColumn, NamesTheStatementThatKeepsTheValues) {
-  const auto text = [](const std::string& sql) { return describe(verdict_on({sql}).objections.at(0)); };
-  EXPECT_THAT(
-      text(R"(ALTER TABLE users DROP fax, ADD "faxNumber" text)"),
-      AllOf(HasSubstr("will be lost"), HasSubstr(R"(ALTER TABLE users RENAME COLUMN fax TO "faxNumber"; If so)"),
-            HasSubstr("-- syzygy:ignore replaced-column because"), Not(HasSubstr("syzygy:stage"))));
-  EXPECT_THAT(text("ALTER TABLE users DROP email, ADD email varchar(9)"), HasSubstr("email TYPE varchar(9); If so"));
+  const auto text = [](const std::string& sql) { return describe(diagnostic_of(verdict_on({sql}).objections.at(0))); };
+  EXPECT_THAT(text(R"(ALTER TABLE users DROP fax, ADD "faxNumber" text)"),
+              AllOf(HasSubstr("will be lost"), HasSubstr(R"(ALTER TABLE users RENAME COLUMN fax TO "faxNumber";)"),
+                    HasSubstr("-- syzygy:ignore replaced-column because"), Not(HasSubstr("syzygy:stage"))));
+  EXPECT_THAT(text("ALTER TABLE users DROP email, ADD email varchar(9)"), HasSubstr("email TYPE varchar(9);"));
   EXPECT_THAT(text("ALTER TABLE users DROP fax, ADD fax mood"), HasSubstr("TYPE mood USING fax::text::mood;"));
   EXPECT_THAT(text("ALTER TABLE users DROP fax, ADD a text, ADD b text"),
               AllOf(HasSubstr("TO a;"), HasSubstr("TO b;")));
@@ -423,11 +423,11 @@ TEST(Verdict, OnlyAnIgnoreCommentWaivesABreak) {
 TEST(Verdict, SaysWhereItIsAndWhatToDo) {
   const ReleaseVerdict verdict = verdict_on({kFill, std::string("\n") + kRename});
   EXPECT_EQ(verdict.answer(), ReleaseAnswer::kBreaksRelease);
-  EXPECT_THAT(describe(verdict.objections.at(0)),
-              AllOf(HasSubstr("? If not, run syzygy split 102.sql."), HasSubstr("-- syzygy:stage pre_deploy")));
-  EXPECT_THAT(describe(verdict.objections.at(1)),
-              AllOf(HasSubstr("103.sql:2:"), HasSubstr("Run syzygy split 103.sql --bridge-renames"),
-                    HasSubstr("The statement: ALTER TABLE users RENAME COLUMN fax TO telefax")));
+  EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(0))),
+              AllOf(HasSubstr("?\n  fix: if not: syzygy split 102.sql\n"), HasSubstr("-- syzygy:stage pre_deploy")));
+  EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(1))),
+              AllOf(HasSubstr("103.sql:2:"), HasSubstr("fix: syzygy split 103.sql --bridge-renames"),
+                    HasSubstr("  2 | ALTER TABLE users RENAME COLUMN fax TO telefax")));
   EXPECT_EQ(verdict_on({kFill}).answer(), ReleaseAnswer::kNeedsDecision);
   EXPECT_EQ(verdict_on({}).answer(), ReleaseAnswer::kShips);
 }
@@ -474,7 +474,7 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
         << body;
   }
   EXPECT_THAT(stopped({kCopyFax, "DROP TABLE users"}), HasSubstr(refused));
-  EXPECT_THAT(describe(verdict_on({kCopyFax, kDropFax}).objections.at(0)),
+  EXPECT_THAT(describe(diagnostic_of(verdict_on({kCopyFax, kDropFax}).objections.at(0))),
               AllOf(HasSubstr("column fax of table users, so what old code writes"), Not(HasSubstr("syzygy:stage"))));
   VerdictOptions by_setting;
   by_setting.stages.data = Stage::kPreDeploy;
@@ -525,7 +525,8 @@ TEST(LostWrites, MigrateOnlyWarnsIfATriggerMayKeepACopyCurrent) {
 TEST(LostWrites, AFillNeedsConsentBeforeItsInputIsDropped) {
   const std::string fill = "ALTER TABLE users ADD telefax text; UPDATE users SET telefax = trim(fax);";
   EXPECT_EQ(stopped({kPre + fill, kDropFax}), "fill-loses-writes stops check, split, migrate");
-  EXPECT_THAT(verdict_on({fill, kDropFax}).objections.at(0).fix, HasSubstr("run syzygy split 102.sql"));
+  EXPECT_THAT(describe(diagnostic_of(verdict_on({fill, kDropFax}).objections.at(0))),
+              HasSubstr("syzygy split 102.sql"));
   EXPECT_EQ(stopped({fill + kDropFax}), "stage-ambiguous stops check, split");
   // Old code may write both of two existing columns.
   EXPECT_EQ(stopped({std::string(kPre) + "UPDATE users SET email = fax", kDropFax}),

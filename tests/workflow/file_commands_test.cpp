@@ -30,10 +30,10 @@ class FileCommands : public WithoutDaemon {
 
   [[nodiscard]] CheckReport check() const { return check_branch(context, {.base = "HEAD", .database = ""}).value(); }
 
-  SplitFiles split(const AskDefault& ask) {
+  SplitFiles split(const AnswersByFile& answers = {}) {
     SplitRequest options;
     options.since = "HEAD";
-    return split_files(context, options, ask).value();
+    return split_files(context, options, answers).value();
   }
 };
 
@@ -70,12 +70,13 @@ TEST_F(FileCommands, LintReadsOnlyTheBranchIfAsked) {
 
 TEST_F(FileCommands, SplitAsksForAMissingDefaultAndWritesNothing) {
   write("0002_age", "ALTER TABLE users ADD COLUMN age int NOT NULL;");
-  const SplitFiles unanswered = split([](const std::string&) { return std::nullopt; });
-  EXPECT_TRUE(unanswered.any_refused);
+  const SplitFiles unanswered = split();
+  const migration::Diagnostic& question = unanswered.refusals.at(0).diagnostic;
+  EXPECT_EQ(question.fixes.at(0).code, "--default age=EXPRESSION");
   EXPECT_THAT(unanswered.files, testing::IsEmpty());
 
-  const SplitFiles answered = split([](const std::string& column) { return column == "users.age" ? "42" : "0"; });
-  EXPECT_FALSE(answered.any_refused);
+  const SplitFiles answered = split({{question.file, answers_in("--default age=42")}});
+  EXPECT_THAT(answered.refusals, testing::IsEmpty());
   EXPECT_THAT(answered.files,
               testing::Contains(testing::Field(&migration::LaidFile::bytes, testing::HasSubstr("DEFAULT 42"))));
   EXPECT_EQ(read_migrations(context).value().size(), 2U);
@@ -123,13 +124,12 @@ TEST_F(PortableCommands, CheckFailsIfAFlagAsksForADatabase) {
 TEST_F(PortableCommands, LintAndSplitRefuseAConfiguredDatabase) {
   SplitRequest request;
   request.since = "HEAD";
-  const AskDefault no_answer = [](const std::string&) { return std::nullopt; };
   EXPECT_THAT(lint_directory(portable, {}, false).value().report.findings, testing::Not(testing::IsEmpty()));
-  EXPECT_THAT(split_files(portable, request, no_answer).value().files, testing::Not(testing::IsEmpty()));
+  EXPECT_THAT(split_files(portable, request).value().files, testing::Not(testing::IsEmpty()));
 
   config.database = "postgresql://db/orders";
   EXPECT_THAT(lint_directory(portable, {}, false).error(), RefusesFlag("--database"));
-  const auto refused = split_files(portable, request, no_answer);
+  const auto refused = split_files(portable, request);
   EXPECT_THAT(refused.error().error, RefusesFlag("--database"));
   EXPECT_EQ(refused.error().exit_code, kExitUsage);
 }

@@ -23,8 +23,7 @@ void show_captured(const Settings& settings, const std::vector<capture::Captured
                                        {"id", file.tool_id},
                                        {"tool_step", !file.program.empty()},
                                        {"reason", sanitize_line(file.program)}});
-    text +=
-        "wrote " + path + (file.program.empty() ? "" : ", a tool step because " + sanitize_line(file.program)) + "\n";
+    text += captured_text(settings, file) + "\n";
   }
   const bool has_tool_step = std::ranges::any_of(files, [](const auto& file) { return !file.program.empty(); });
   text += files.empty()   ? "nothing to capture: every migration has a file"

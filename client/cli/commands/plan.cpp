@@ -148,6 +148,7 @@ Exit plan_from_files(const Context& context, const Settings& settings, const Pla
       SYZYGY_TRY(or_exit(kExitUsage, without_reason(assumed_applied(settings, args, files.directory))));
   auto plan = migration::make_plan(files.directory, applied, plan_request(settings));
   if (!plan) {
+    plan.error() = workflow::with_verdicts_advice(plan.error(), files.directory, applied, plan_request(settings));
     plan.error().message = migration::in_words_of(files.project.format, plan.error().message);
     return exit_with(workflow::plan_exit_code(plan.error()), plan.error());
   }

@@ -1,18 +1,26 @@
-// syzygy split FILE, syzygy split --since REVISION: shows or writes the result of splitting migrations.
+// syzygy split: asks its questions, and shows or writes the result of splitting migrations.
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
 #include <iostream>
+#include <set>
+#include <utility>
 
 #include "base/escaping.h"
 #include "base/name.h"
+#include "client/cli/commands/check.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/line_diff.h"
+#include "client/cli/output/question.h"
+#include "client/cli/output/terminal.h"
 #include "client/cli/run/process_exit.h"
 #include "migration/rewrite/staged_write.h"
 #include "migration/source/steps_folding.h"
 #include "migration/source/text.h"
+#include "workflow/check/git.h"
+#include "workflow/database_access.h"
+#include "workflow/edit/chosen_fix.h"
 #include "workflow/edit/split.h"
 
 namespace syzygy::cli {
@@ -57,15 +65,6 @@ fs::path directory_of(const fs::path& file) {
   return directory.empty() ? "." : directory;
 }
 
-std::optional<std::string> prompt_for_default(const std::string& column) {
-  if (::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) return std::nullopt;
-  std::cerr << "Until the deployment has finished, old code inserts rows without " << sanitize_line(column)
-            << ".\nDefault for those rows (an SQL expression, or empty to cancel): " << std::flush;
-  std::string answer;
-  if (!std::getline(std::cin, answer) || answer.find_first_not_of(" \t") == std::string::npos) return std::nullopt;
-  return answer;
-}
-
 Exit show_diff(const fs::path& directory, const std::vector<migration::LaidFile>& files) {
   const bool terminal = ::isatty(STDOUT_FILENO) == 1;  // only terminal output is escaped
   for (const migration::LaidFile& laid : files) {
@@ -78,10 +77,13 @@ Exit show_diff(const fs::path& directory, const std::vector<migration::LaidFile>
 
 Exit write_split_files(const Context& context, const fs::path& directory,
                        const std::vector<migration::LaidFile>& files) {
-  end_on_signal(false);
+  if (files.empty()) return kExitOk;
   std::vector<migration::StagedFile> staged;
   for (const migration::LaidFile& laid : files) staged.push_back({laid.name, laid.bytes, laid.replaces});
-  SYZYGY_TRY(or_exit(kExitPlan, without_reason(migration::write_staged(directory, staged))));
+  end_on_signal(false);
+  const auto written = migration::write_staged(directory, staged);
+  end_on_signal(true);
+  SYZYGY_TRY(or_exit(kExitPlan, without_reason(written)));
   for (const migration::LaidFile& laid : files) {
     context.reporter.info((laid.replaces ? "rewrote " : "wrote ") + (directory / laid.name).string());
   }
@@ -102,13 +104,106 @@ Exit remove_steps_files(const Context& context, const SplitArgs& args, const std
   return args.check && !paths.empty() ? kExitFindings : kExitOk;
 }
 
+Exit deliver(const Context& context, const SplitArgs& args, const workflow::SplitFiles& split) {
+  const int removed = conclude(context, remove_steps_files(context, args, split.obsolete));
+  if (args.check) return split.files.empty() ? removed : std::max<int>(removed, kExitFindings);
+  SYZYGY_TRY(args.diff ? show_diff(split.directory, split.files)
+                       : write_split_files(context, split.directory, split.files));
+  return removed;
+}
+
+// Asks in a terminal, and remembers the answers.
+class Dialogue {
+ public:
+  Dialogue(const Context& context, const SplitArgs& args)
+      : context_(context),
+        may_write_(!args.diff),
+        asks_(!args.check && ::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1) {}
+
+  [[nodiscard]] const workflow::AnswersByFile& answers() const { return answers_; }
+
+  // True once one of them has been answered. The others may have changed with it.
+  Attempt<bool> answer_one(const std::vector<workflow::CheckProblem>& problems) {
+    const auto is_usable = [&](const migration::Fix& fix) {
+      return workflow::is_automatic(fix) && (may_write_ || fix.kind == migration::Fix::Kind::kSplit);
+    };
+    for (const auto& [reason, question] : problems) {
+      const std::string key = question.file + question.statement + question.problem;
+      if (!asks_ || skipped_.contains(key) || std::ranges::none_of(question.fixes, is_usable)) continue;
+      const auto fix = choose_fix(question, terminal_columns(STDERR_FILENO), std::cin, std::cerr);
+      if (!fix || !is_usable(*fix)) {
+        if (fix) context_.reporter.info("make that change, and then rerun this command");
+        skipped_.insert(key);
+        continue;
+      }
+      const auto files = SYZYGY_TRY(from_plan(apply_fix(context_.settings, question, *fix, answers_)));
+      SYZYGY_TRY(write_split_files(context_, context_.settings.dir, files));
+      return true;
+    }
+    return false;
+  }
+
+ private:
+  const Context& context_;
+  bool may_write_;
+  bool asks_;
+  workflow::AnswersByFile answers_;
+  std::set<std::string> skipped_;
+};
+
+Exit split_only(const Context& context, const SplitArgs& args) {
+  Dialogue dialogue(context, args);
+  while (true) {
+    const auto split = SYZYGY_TRY(split_files(context, args, dialogue.answers()));
+    const bool is_answered = SYZYGY_TRY(dialogue.answer_one(split.refusals));
+    if (is_answered) continue;
+    for (const workflow::CheckProblem& refusal : split.refusals)
+      context.reporter.info(describe(refusal.diagnostic, {.columns = terminal_columns(STDERR_FILENO)}));
+    return std::max<int>(split.refusals.empty() ? kExitOk : kExitPlan,
+                         conclude(context, deliver(context, args, split)));
+  }
+}
+
+// Captures and splits the branch's migrations, and prints the verdict of `check`.
+Exit prepare_branch(const Context& context, SplitArgs args) {
+  const workflow::CheckOptions options{.base = args.base, .database = {}, .names_directory = true};
+  args.precedes_verdict = true;
+  if (!context.settings.tool.run.empty()) {
+    end_on_signal(false);  // the temporary database must be removed first
+    const auto captured = context.database.capture_branch(context, args.since);
+    end_on_signal(true);
+    SYZYGY_TRY(captured);
+  }
+  Dialogue dialogue(context, args);
+  while (true) {
+    auto split = split_files(context, args, dialogue.answers());
+    if (!split && split.error().exit_code != kExitPlan) return std::unexpected(split.error());
+    if (split) SYZYGY_TRY(deliver(context, args, *split));
+    auto report = SYZYGY_TRY(check_branch(context, options));
+    if (!split && report.problems.empty()) return std::unexpected(split.error());
+    if (split) put_refusals(std::move(split->refusals), report);
+    const bool is_answered = SYZYGY_TRY(dialogue.answer_one(report.problems));
+    if (!is_answered) return finish_check(context, options, std::move(report));
+  }
+}
+
+// With steps files, no argument means the whole branch.
+Exit split_branch(const Context& given, SplitArgs args) {
+  Settings settings = given.settings;
+  if (!args.file.empty()) settings.dir = std::exchange(args.file, "");
+  if (settings.dir.empty()) settings.dir = SYZYGY_TRY(or_exit(kExitUsage, without_reason(find_directory(settings))));
+  const bool only_shows = args.check || args.diff;
+  if (std::error_code ignored; !settings.tool.run.empty() && !only_shows) fs::create_directories(settings.dir, ignored);
+  args.since = SYZYGY_TRY(or_exit(kExitUsage, args.base.empty() ? workflow::default_base(settings.dir) : args.base));
+  return only_shows ? split_only(given.with(settings), args) : prepare_branch(given.with(settings), args);
+}
+
 // Sets the directory from the file, unless --dir contains it.
 Attempt<void> choose_directory(const SplitArgs& args, Settings& settings) {
   if (args.file.empty() && args.since.empty()) {
-    return exit_with(
-        kExitUsage,
-        "no migration file given; for example: syzygy split migrations/0007_drop_email.sql, or for a whole "
-        "branch: syzygy split --dir migrations --since origin/main");
+    return exit_with(kExitUsage,
+                     "no migration file given; for example: syzygy split migrations/0007_drop_email.sql. To prepare a "
+                     "whole branch, add steps_files = true to syzygy.toml, or pass --since origin/main");
   }
   const fs::path file(args.file);
   std::error_code error;
@@ -138,15 +233,11 @@ Exit run_command(const Context& context, const SplitArgs& args) {
   if (args.check && args.diff) {
     return exit_with(kExitUsage, "--check and --diff cannot be used together; pass only one");
   }
+  if (std::error_code ignored;
+      settings.steps_files && args.since.empty() && (args.file.empty() || fs::is_directory(args.file, ignored)))
+    return split_branch(context, args);
   SYZYGY_TRY(choose_directory(args, settings));
-  const auto split = SYZYGY_TRY(split_files(context.with(settings), args, prompt_for_default));
-  const int refused = std::max<int>(split.any_refused ? kExitPlan : kExitOk,
-                                    conclude(context, remove_steps_files(context, args, split.obsolete)));
-  if (split.files.empty()) return refused;
-  const Exit written = args.check  ? kExitFindings
-                       : args.diff ? show_diff(split.directory, split.files)
-                                   : write_split_files(context, split.directory, split.files);
-  return std::max(refused, conclude(context, written));
+  return split_only(context.with(settings), args);
 }
 
 }  // namespace syzygy::cli

@@ -167,6 +167,7 @@ struct PlanArgs {
 };
 
 struct SplitArgs : workflow::SplitRequest {
+  std::string base;  // without a file or --since; empty: the default branch
   bool diff = false;
   std::string finish;  // the directory of an interrupted split
   bool fold = false;   // `file` is a steps file that the Django package has put together

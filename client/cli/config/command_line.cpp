@@ -35,12 +35,6 @@ std::string version_text(const std::string& libpq_version) {
          migration::parser_version(migration::Dialect::kSqlite) + commit;
 }
 
-// Lists the commands that have no heading yet under this one.
-void group_new_commands(CLI::App& app, const std::string& heading) {
-  const auto ungrouped = [](const CLI::App* command) { return command->get_group() == "Subcommands"; };
-  for (CLI::App* command : app.get_subcommands(std::function<bool(CLI::App*)>(ungrouped))) command->group(heading);
-}
-
 // Lets the paths of the portable commands be typed in the system's own way, on the command line or as settings.
 void accept_typed_paths(CLI::App& app) {
   for (const char* name : {"directory", "file", "path", "--baseline", "--config", "--dir", "--exclude", "--finish",
@@ -189,15 +183,12 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   app.require_subcommand(1);
   app.fallthrough(false);
 
-  Commands commands;  // in the order of --help-all
+  Commands commands;
   declare_runs(app, commands, s);
-  group_new_commands(app, "Deployment commands");
   declare_operators(app, commands, s);
-  group_new_commands(app, "Operator commands");
   declare_local(app, commands, s);
   declare_files(app, commands, s);
   declare_schemas(app, commands, s);
-  group_new_commands(app, "Development commands");
   add_examples(app);
 
   // Accept --config after the command too, like every other flag.

@@ -6,6 +6,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/text_decoding.h"
+
 namespace syzygy::cli {
 namespace {
 
@@ -282,8 +284,13 @@ Configuration read_configuration(const std::string& path, bool must_exist) {
     file.wrong = "the configuration file " + path + " is larger than 1 MiB; check the path";
     return file;
   }
+  const auto decoded = decode_text(text);
+  if (!decoded) {
+    file.wrong = "the configuration file " + path + " " + decoded.error();
+    return file;
+  }
   try {
-    file.table = toml::parse(text, path);
+    file.table = toml::parse(*decoded, path);
     spell_keys(file.table);
     for (auto&& [key, value] : file.table) {
       if (value.is_table() && key.str() != "stages") spell_keys(*value.as_table());

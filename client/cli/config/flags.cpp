@@ -88,6 +88,12 @@ CLI::Option* Flags::duration_argument(const std::string& flag, Duration& value, 
 
 CLI::Option* Flags::configure_alias(CLI::Option* option) { return keep("--" + option->get_lnames().back(), option); }
 
+CLI::Option* Flags::configure_older_name(CLI::Option* option) {
+  configure_alias(option);
+  std::iter_swap(options_.rbegin(), options_.rbegin() + 1);
+  return option;
+}
+
 std::string Flags::fill_from_environment(const std::function<const char*(const std::string&)>& environment) {
   for (const auto& [flag, option] : options_) {
     const std::string variable = variable_of(key_of(flag));
@@ -176,8 +182,8 @@ void add_target(Flags& flags, Settings& s) {
   flags.text("--target", s.target, "Name of the application's schema, the same in every region, e.g. orders-prod");
 }
 void add_party(Flags& flags, Settings& s) {
-  flags.configure_alias(
-      flags.text("--party,--region", s.party, "Stable name of this region, e.g. eu-west; not a host or pod name"));
+  flags.configure_older_name(
+      flags.text("--region,--party", s.party, "Stable name of this region, e.g. eu-west; not a host or pod name"));
 }
 void add_regions(Flags& flags, Settings& s) {
   flags.list("--regions", s.regions, "Names of all regions that run the application; usually set in syzygy.toml");

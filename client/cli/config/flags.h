@@ -84,6 +84,8 @@ class Flags {
 
   // Gives the flag's second name a variable and a key too. Within one source, the first name wins.
   CLI::Option* configure_alias(CLI::Option* option);
+  // The same, but the second name wins, because it is the older one.
+  CLI::Option* configure_older_name(CLI::Option* option);
 
   // Each fills the flags that are still unset, so call them in this order. They return an error, or an empty string.
   std::string fill_from_environment(const std::function<const char*(const std::string&)>& environment);
@@ -126,10 +128,10 @@ std::pair<CLI::App*, Flags*> add_command(Commands& commands, CLI::App& parent, c
 
 // The exit codes of the commands that join a round.
 inline constexpr const char* kExitCodesHelp =
-    R"(Exit codes: 0 applied (by this or another party), nothing to do, or vote recorded; 2 usage; 65 invalid migrations or plan;
+    R"(Exit codes: 0 applied (by this or another region), nothing to do, or vote recorded; 2 usage; 65 invalid migrations or plan;
 66 database unreachable or refusing, nothing applied; 69 daemon unreachable; 75 a limit was reached, try again; 77 permission denied;
-80 a migration failed; 81 timed out waiting for the quorum; 82 the parties disagree; 83 aborted; 84 outcome unknown;
-85 timed out while another party is applying; 86 timed out at the release gate or --unused-for; 128+n interrupted by signal n.)";
+80 a migration failed; 81 timed out waiting for the quorum; 82 the regions disagree; 83 aborted; 84 outcome unknown;
+85 timed out while another region is applying; 86 timed out at the release gate or --unused-for; 128+n interrupted by signal n.)";
 
 // `s` outlives the parsing.
 void declare_runs(CLI::App& app, Commands& commands, Settings& s);       // migrate, exec, wait, vote, ...

@@ -11,6 +11,11 @@ void add_findings_output(Flags& flags, Settings& s) {
       ->capture_default_str();
 }
 
+// The verdict must predict `migrate`.
+void add_order_setting(Flags& flags, Settings& s) {
+  flags.yes("--allow-out-of-order", s.allow_out_of_order, "")->group("");
+}
+
 void declare_lint(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<LintArgs>("lint");
   auto [sub, flags] =
@@ -103,13 +108,14 @@ Exit codes: 0 success, even if nothing is pending; 2 usage; 65 invalid migration
 void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<SplitArgs>("split");
   auto [sub, flags] =
-      add_command(commands, app, "split", "Split a migration into safe pre-deploy and post-deploy steps");
-  sub->add_option("file", args.file, "The migration's file");
+      add_command(commands, app, "split", "Prepare the branch: split its migrations into safe steps, and check it");
+  sub->add_option("file", args.file, "One migration's file [with steps_files = true, the whole branch]");
   add_database(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
   flags->text("--since", args.since,
-              "Instead of a file: every migration without a stage marker added since this git revision");
+              "Only split the migrations added since this git revision; neither capture nor check them");
+  flags->text("--base", args.base, "The git revision that the branch will be merged into [the default branch]");
   flags->yes("--check", args.check, "Write nothing; exit 1 if there is something to split");
   flags->configure_alias(flags->yes("--diff,--dry-run", args.diff, "Write nothing; show what would be written"));
   flags->yes("--organize", args.organize, "Only sort the statements by stage, without rewriting them");
@@ -131,18 +137,20 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
              "Drop the defaults of new columns after the deployment, if the application supplies them");
   flags->text("--finish", args.finish, "Finish an interrupted split of this directory");
   sub->add_flag("--fold", args.fold, "For the Django package: print a steps file with its guards moved to the end");
+  add_stages(*flags, s);
+  add_schema_file(*flags, s);
+  add_order_setting(*flags, s);
   sub->footer(R"(Examples:
-  syzygy split migrations/0007_drop_email.sql                   # writes its steps
-  syzygy split migrations/0007_drop_email.sql --diff            # previews them
-  syzygy split --dir migrations --since origin/main             # all migrations of this branch
+  syzygy split                                                  # the whole branch
+  syzygy split migrations/0007_drop_email.sql --diff            # previews the steps of one migration
   syzygy split migrations/0008_phone.sql --default "phone=''"   # a temporary default for a NOT NULL column
   syzygy split migrations/0009_mixed.sql --organize             # only sorts the statements
-  syzygy split migrations/0010_rename.sql --bridge-renames      # both names work during the deployment
   syzygy split migrations/0011_total.sql --reverse "price = total / 100.0"
 
 With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have been
 applied anywhere. The schema is read from earlier migrations, or from --database.
-Exit codes: 0 written, or nothing to split; 1 with --check: there is something to split; 2 usage; 65 it cannot be split.)");
+Exit codes: 0 written, or nothing to split; 1 with --check: there is something to split; 2 usage; 65 it cannot be split,
+or the branch cannot ship.)");
 }
 
 void declare_check(CLI::App& app, Commands& commands, Settings& s) {
@@ -162,6 +170,7 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   // Runs before unset flags are filled from the environment and syzygy.toml.
   sub->callback([&args, &s] {
     args.database = s.database;
+    args.names_directory = !args.directory.empty() || !s.dir.empty();
     if (!s.setup_file.empty()) args.schema_flag = "--setup-file";
     if (!s.scratch.empty()) args.schema_flag = "--scratch";
     if (!s.schema_file.empty()) args.schema_flag = "--schema-file";
@@ -170,6 +179,7 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   add_directory(*flags, s);
   add_dialect(*flags, s);
   add_schema_file(*flags, s);
+  add_order_setting(*flags, s);
   flags->one_of("--output", s.output, "text, json, github or markdown", {"text", "json", "github", "markdown"})
       ->capture_default_str();
   sub->footer(R"(Examples:

@@ -42,21 +42,21 @@ void declare_target(CLI::App& app, Commands& commands, Settings& s) {
   set_flags->list("--expect", s.expect, "Names of the regions that must join");
   set_flags->yes("--clear", args.clear_pin, "Remove the pin");
   add_decision(*set_flags, s);
-  auto [excuse, excuse_flags] = add_command(commands, *target, "excuse", "Temporarily stop waiting for a party");
-  excuse->add_option("names", args.excuse_names, "The target and the party to excuse; with --target, only the party")
+  auto [excuse, excuse_flags] = add_command(commands, *target, "excuse", "Temporarily stop waiting for a region");
+  excuse->add_option("names", args.excuse_names, "The target and the region to excuse; with --target, only the region")
       ->required();
   // Not read from the environment, which must not replace a target that is given by position.
   excuse->add_option("--target", s.target, "The target")->type_name("TEXT");
   excuse->callback([&args, &s] {
     if (args.excuse_names.size() != (s.target.empty() ? 2U : 1U)) {
-      throw CLI::ValidationError("target excuse", "pass either TARGET PARTY, or PARTY --target TARGET");
+      throw CLI::ValidationError("target excuse", "pass either TARGET REGION, or REGION --target TARGET");
     }
     if (s.target.empty()) s.target = args.excuse_names.front();
     args.excuse_party = args.excuse_names.back();
   });
   excuse_flags->duration("--for", args.excuse_for, "Duration of the excuse, e.g. 2h");
   excuse_flags->yes("--end", args.excuse_end, "End the excuse now");
-  excuse_flags->yes("--new-name", args.new_name, "Accept a party name that has never joined this target");
+  excuse_flags->yes("--new-name", args.new_name, "Accept a region name that has never joined this target");
   add_decision(*excuse_flags, s);
   auto [rebind, rebind_flags] =
       add_command(commands, *target, "rebind", "Bind a target to a restored, cloned or moved database");
@@ -163,8 +163,7 @@ void declare_workload(CLI::App& app, Commands& commands, Settings& s) {
 
 void declare_sever(CLI::App& app, Commands& commands, Settings& s) {
   auto& args = commands.arguments_of<SeverArgs>("sever");
-  auto [sub, flags] =
-      add_command(commands, app, "sever", "Abort a waiting or running round, and end the votes for it (alias: abort)");
+  auto [sub, flags] = add_command(commands, app, "sever", "Abort a waiting or running round, and end the votes for it");
   add_target(*flags, s);
   flags->text("--round", args.round, "The round [the running one, else all waiting ones]");
   add_decision(*flags, s);

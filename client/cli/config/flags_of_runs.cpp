@@ -70,7 +70,7 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   syzygy migrate --pre-deploy                                           # with regions in syzygy.toml: before a region deploys
   syzygy migrate --post-deploy --deployed                               # after it has deployed
   syzygy migrate --post-deploy                                          # on a schedule, from any later commit
-  syzygy migrate --target orders --party eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
+  syzygy migrate --target orders --region eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
   syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this region's rollout
 
 With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
@@ -116,7 +116,7 @@ void declare_exec(CLI::App& app, Commands& commands, Settings& s) {
   sub->add_option("command", args.child, "The command and its arguments, after --")->required();
   sub->positionals_at_end();
   sub->footer(std::string(R"(Example:
-  syzygy exec --target orders --party eu-west --quorum 3 --plan-hash "$BUILD_ID" -- bin/rails db:migrate
+  syzygy exec --target orders --region eu-west --quorum 3 --plan-hash "$BUILD_ID" -- bin/rails db:migrate
 
 )") + kExitCodesHelp);
 }
@@ -186,10 +186,10 @@ void declare_vote(CLI::App& app, Commands& commands, Settings& s) {
   auto [sub, flags] =
       add_command(commands, app, "vote", "Approve a pending plan without applying it, or withdraw a vote");
   add_target(*flags, s);
-  flags->configure_alias(flags->text("--party,--region", s.party, "The region or approver that votes, e.g. dba"));
+  flags->configure_older_name(flags->text("--region,--party", s.party, "The region or approver that votes, e.g. dba"));
   flags->text("--plan-hash", args.plan_hash, "The plan hash from syzygy status; its first 8 digits are enough");
   flags->duration("--vote-for", s.vote_for, "How long the vote remains valid [7d]");
-  flags->yes("--withdraw", args.withdraw, "Withdraw this party's vote");
+  flags->yes("--withdraw", args.withdraw, "Withdraw this region's vote");
   add_decision(*flags, s);
 }
 
@@ -209,19 +209,19 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
   };
   add("list", "List each region's release, vote and instances (the default)");
   CLI::App* gone = add("confirm-gone", "Confirm that instances which do not report have stopped").first;
-  gone->add_option("who", args.who, "A silent instance, or a party for all of its silent instances");
+  gone->add_option("who", args.who, "A silent instance, or a region for all of its silent instances");
   gone->add_flag("--unreported", args.unreported,
                  "Instead of a name: old code without a sidecar, for the rounds that are waiting now");
-  add("forget", "Delete a party's instance reports, if they were sent by mistake")
-      .first->add_option("who", args.who, "The party")
+  add("forget", "Delete a region's instance reports, if they were sent by mistake")
+      .first->add_option("who", args.who, "The region")
       ->required();
-  auto [exempt, exempt_flags] = add("exempt", "Temporarily allow a party to have no reporting instances");
-  exempt->add_option("who", args.who, "The party")->required();
+  auto [exempt, exempt_flags] = add("exempt", "Temporarily allow a region to have no reporting instances");
+  exempt->add_option("who", args.who, "The region")->required();
   exempt_flags->duration("--for", args.exempt_for,
                          "Duration of the exemption, e.g. 24h; up to 366d for a standby region",
                          std::chrono::days{366});
   exempt_flags->yes("--end", args.end, "End the exemption now");
-  exempt_flags->yes("--new-name", args.new_name, "Accept a party name that this target does not know yet");
+  exempt_flags->yes("--new-name", args.new_name, "Accept a region name that this target does not know yet");
   auto [compatible, compatible_flags] =
       add("compatible", "Declare that a release, such as another service's, does not use what the migrations remove");
   compatible->add_option("who", args.who, "The release, or a prefix of release names followed by *")->required();
@@ -308,8 +308,8 @@ void declare_sidecar(CLI::App& app, Commands& commands, Settings& s) {
               "File with the ID of the application's process; the sidecar ends with that process");
   add_daemon(*flags, s);
   sub->footer(R"(Examples:
-  syzygy sidecar --target orders --party eu-west --release v42 --probe-file /run/syzygy/may-start   # in a Kubernetes pod
-  syzygy sidecar --target orders --party eu-west --release v42 --pid-file /run/orders.pid --instance-file /var/lib/orders/instance
+  syzygy sidecar --target orders --region eu-west --release v42 --probe-file /run/syzygy/may-start   # in a Kubernetes pod
+  syzygy sidecar --target orders --region eu-west --release v42 --pid-file /run/orders.pid --instance-file /var/lib/orders/instance
 
 An unreachable daemon never stops the application. Exit codes: 0 stopped; 2 usage.)");
 }

@@ -1,6 +1,11 @@
 #include "client/cli/config/help.h"
 
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <iterator>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "client/cli/config/flags.h"
@@ -26,7 +31,7 @@ Usage: syzygy COMMAND [OPTIONS]
 Commands:
   init      Find the project's migrations, and write syzygy.toml
   new       Create the next migration
-  split     Split a migration into safe pre-deploy and post-deploy steps
+  split     Prepare the branch: split its migrations into safe steps, and check it
   check     Check that a branch's migrations can ship in one release
   migrate   Apply pending migrations
   run       Run an instance of the application, and report its release
@@ -34,6 +39,7 @@ Commands:
   doctor    Diagnose the daemon, database and migrations
 
 To ship a release:
+  syzygy split                    # before you commit
   syzygy check                    # on each pull request
   syzygy migrate --pre-deploy     # before a region deploys
   syzygy run -- ./server          # each instance
@@ -106,24 +112,20 @@ Example, with target, daemon and regions in syzygy.toml:
 See syzygy run --help-all for all flags and the exit codes.
 )";
 
-constexpr const char* kSplitHelp = R"(Split a migration into safe pre-deploy and post-deploy steps
+constexpr const char* kSplitHelp = R"(Prepare the branch: split its migrations into safe steps, and check it
 Usage: syzygy split [OPTIONS] [FILE]
 
-With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have
-been applied anywhere. If split needs a flag, it says which.
+With steps_files = true, it writes steps beside each migration. Otherwise it needs a FILE and replaces it, which must not
+have been applied anywhere. It asks what only you can know; outside a terminal, it prints the flags that answer.
 
 Options:
   --diff                Write nothing; show what would be written
-  --since TEXT          Instead of a file: every migration without a stage marker added since this git revision
-  --default TEXT        Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION
-  --stage TEXT          Answer split's question with pre_deploy or post_deploy; LINE=STAGE answers one of several
-  --bridge-renames      Keep both names working until the post-deploy migration drops the old one
+  --base TEXT           The git revision that the branch will be merged into [the default branch]
   --database TEXT       Read the tables from this database, instead of from the earlier migrations
 
 Examples:
+  syzygy split
   syzygy split migrations/0007_drop_email.sql --diff
-  syzygy split migrations/0008_rename.sql --bridge-renames
-  syzygy split migrations --since origin/main
 
 See syzygy split --help-all for all flags and the exit codes.
 )";
@@ -131,13 +133,88 @@ See syzygy split --help-all for all flags and the exit codes.
 constexpr const char* kSharedExitCodes =
     "Exit codes: 0 success; 2 usage; the others are listed by syzygy --help-all.\n";
 
+constexpr std::array<std::pair<const char*, const char*>, 8> kCommandsByTask{{
+    {"Authoring", "init new split check capture explain lint verify workload"},
+    {"Development", "list plan redo schema"},
+    {"Deployment", "migrate run sidecar wait can-deploy exec vote"},
+    {"Inspection", "status doctor drift audit"},
+    {"Undo", "withdraw abandon dropped abort"},
+    {"Operation", "backfill presence target guard"},
+    {"Repair", "history resolve leave"},
+    {"Older spellings of", "sever"},
+}};
+
+std::vector<std::string> words_of(const std::string& text) {
+  std::istringstream words(text);
+  return {std::istream_iterator<std::string>(words), {}};
+}
+
+std::string help_row(const std::string& name, const std::string& description, std::size_t column = 24) {
+  return "  " + name + std::string(std::max(column - 2, name.size() + 2) - name.size(), ' ') + description + "\n";
+}
+
+std::string commands_by_task(const CLI::App& app) {
+  constexpr std::size_t kColumn = 30;  // as CLI11's
+  std::string text;
+  for (const auto& [task, names] : kCommandsByTask) {
+    text += std::string(task) + " commands:\n";
+    for (const std::string& name : words_of(names)) {
+      const std::string description = app.get_subcommand(name == "abort" ? "sever" : name)->get_description();
+      text += help_row(name, name == "sever" ? "The same as abort" : description, kColumn);
+    }
+    text += "\n";
+  }
+  return text;
+}
+
+// The command's own flags, and of the shared ones those that most users need.
+bool is_essential(const CLI::Option* option) {
+  static const std::set<std::string> kShared{"--database", "--dir", "--format", "--region", "--release", "--target"};
+  static const std::set<std::string> kNever{"--actor", "--config", "--help", "--help-all"};
+  const std::string& group = option->get_group();
+  if (group.empty() || kNever.contains(option->get_name())) return false;
+  return group == "Options" || kShared.contains(option->get_name());
+}
+
+std::string generated_help(const CLI::App& command, const std::string& path) {
+  std::string usage = path + " [OPTIONS]";
+  std::string rows;
+  for (const CLI::Option* option : command.get_options(is_essential)) {
+    std::string name = option->get_name();
+    if (option->get_positional()) {
+      std::ranges::transform(name, name.begin(), [](unsigned char c) { return std::toupper(c); });
+      usage += option->get_required() ? " " + name : " [" + name + "]";
+    } else if (option->get_expected_max() > 0) {
+      name += " " + option->get_type_name().substr(0, option->get_type_name().find(':'));
+    }
+    rows += help_row(name, option->get_description());
+  }
+  std::string commands;
+  for (const CLI::App* one : command.get_subcommands([](const CLI::App*) { return true; }))
+    commands += help_row(one->get_name(), one->get_description());
+  const std::string footer = command.get_footer();
+  const std::string examples = footer.starts_with("Example") ? footer.substr(0, footer.find("\n\n")) + "\n\n" : "";
+  return command.get_description() + "\nUsage: " + usage + (commands.empty() ? "" : " [COMMAND]\n\nCommands:") + "\n" +
+         commands + (rows.empty() ? "" : "\nOptions:\n" + rows) + "\n" + examples + "See " + path +
+         " --help-all for all flags and the exit codes.\n";
+}
+
+// `sever` keeps its name in syzygy.toml and in JSON.
+std::string in_current_spelling(std::string text) {
+  constexpr std::string_view kOld = "syzygy sever";
+  for (std::size_t at = 0; (at = text.find(kOld, at)) != std::string::npos;)
+    text.replace(at, kOld.size(), "syzygy abort");
+  return text;
+}
+
 }  // namespace
 
 void add_examples(CLI::App& app) {
-  app.footer(std::string(kIntroduction) + kExitCodesHelp);
+  for (CLI::App* command : app.get_subcommands([](const CLI::App*) { return true; })) command->group("");
+  app.footer(commands_by_task(app) + kIntroduction + kExitCodesHelp);
   // For the commands that do not write their own footer.
   static const std::map<std::string, std::string> kArguments = {
-      {"vote", "--target orders --party dba --plan-hash 5f0c62a1 --reason reviewed"},
+      {"vote", "--target orders --region dba --plan-hash 5f0c62a1 --reason reviewed"},
       {"presence", "--target orders"},
       {"presence list", "--target orders"},
       {"presence confirm-gone", R"(us-east --target orders --reason "node lost")"},
@@ -170,8 +247,7 @@ void add_examples(CLI::App& app) {
   };
   for (const auto& [path, arguments] : kArguments) {
     CLI::App* command = &app;
-    std::istringstream words(path);
-    for (std::string word; words >> word;) command = command->get_subcommand(word);
+    for (const std::string& word : words_of(path)) command = command->get_subcommand(word);
     command->footer(std::string("Example:\n  syzygy ").append(path).append(" ").append(arguments));
   }
 }
@@ -182,11 +258,18 @@ std::string short_help(const CLI::App& app) {
   static const std::map<std::string, const char*> kShortHelp = {
       {"check", kCheckHelp}, {"migrate", kMigrateHelp}, {"run", kRunHelp}, {"split", kSplitHelp}};
   const auto found = kShortHelp.find(chosen.front()->get_name());
-  return found != kShortHelp.end() ? found->second : app.help();
+  if (found != kShortHelp.end()) return found->second;
+  const CLI::App* command = chosen.front();
+  std::string path = "syzygy " + command->get_name();
+  if (const auto nested = command->get_subcommands(); !nested.empty()) {
+    command = nested.front();
+    path += " " + command->get_name();
+  }
+  return in_current_spelling(generated_help(*command, path));
 }
 
 std::string full_help(const CLI::App& app) {
-  const std::string text = app.help();
+  const std::string text = in_current_spelling(app.help());
   return text.contains("Exit codes: ") ? text : text + "\n" + kSharedExitCodes;
 }
 

@@ -7,7 +7,6 @@
 #include <functional>
 #include <map>
 #include <unordered_map>
-#include <unordered_set>
 
 #include "base/escaping.h"
 #include "base/join.h"
@@ -25,10 +24,10 @@ std::size_t end_column(const migration::Finding& finding) {
   return finding.place.column + character_count(std::string_view(finding.line).substr(start, finding.length));
 }
 
-// The source line and a caret below it. Long lines are cut around the caret, since a file may be one huge line. Control
-// characters are escaped.
-std::string with_caret(const migration::Finding& finding) {
-  if (finding.line.empty()) return {};  // a finding on the whole file, or invalid text
+// Adds the source line and a caret below it. Long lines are cut around the caret, since a file may be one huge line.
+// Control characters are escaped.
+void quote_line(const migration::Finding& finding, migration::Diagnostic& diagnostic) {
+  if (finding.line.empty()) return;  // a finding on the whole file, or invalid text
   constexpr std::size_t kBytesMax = 240;
   constexpr std::size_t kBefore = 60;  // bytes kept before the caret
   const std::string_view line = finding.line;
@@ -41,10 +40,9 @@ std::string with_caret(const migration::Finding& finding) {
   const std::string before = (from > 0 ? "..." : "") + sanitize_line(line.substr(from, start - from));
   const std::string after = sanitize_line(line.substr(start, to - start)) + (to < line.size() ? "..." : "");
   const std::size_t marked = character_count(line.substr(start, std::min(finding.length, to - start)));
-  const std::string number = std::to_string(finding.place.line);
-  return "  " + number + " | " + before + after + "\n  " + std::string(number.size(), ' ') + " | " +
-         std::string(character_count(before), ' ') + "^" + std::string(std::max<std::size_t>(marked, 1) - 1, '~') +
-         "\n";
+  diagnostic.statement = before + after;
+  diagnostic.underline =
+      std::string(character_count(before), ' ') + "^" + std::string(std::max<std::size_t>(marked, 1) - 1, '~');
 }
 
 std::string summary(const LintView& view) {
@@ -66,19 +64,6 @@ void each_shown(const LintView& view, const Each& each) {
   }
 }
 
-void add_block(std::string& out, std::string_view label, std::string_view text) {
-  const bool several = text.find('\n') != std::string_view::npos;
-  out.append("  ").append(label).append(several ? ":\n" : ": ");
-  if (several) out += "      ";
-  for (std::size_t begin = 0; begin < text.size();) {
-    const std::size_t end = std::min(text.find('\n', begin), text.size() - 1) + 1;
-    out.append(text.substr(begin, end - begin));
-    if (out.back() == '\n') out += "      ";
-    begin = end;
-  }
-  out.push_back('\n');
-}
-
 constexpr std::size_t kPiece = 64 << 10;
 
 // Flushes the buffer once it is large enough.
@@ -88,37 +73,20 @@ void flush_to(std::string& out, const Sink& sink) {
   out.clear();
 }
 
-struct RuleInFile {
-  std::string_view file;
-  const migration::Rule* rule = nullptr;
-
-  friend bool operator==(const RuleInFile&, const RuleInFile&) = default;
-  struct Hash {
-    std::size_t operator()(const RuleInFile& one) const {
-      return std::hash<std::string_view>()(one.file) ^ std::hash<const migration::Rule*>()(one.rule);
-    }
-  };
-};
-
 std::string text(const LintView& view, const Sink& sink) {
   std::string out;
   out.reserve(2 * kPiece);
-  std::unordered_set<RuleInFile, RuleInFile::Hash> explained;  // "why" is printed once per file
   std::unordered_map<const migration::Rule*, std::string> examples;
   each_shown(view, [&](const migration::Finding& finding) {
-    out.append(migration::at(finding.file, finding.place))
-        .append(": ")
-        .append(to_string(finding.severity))
-        .append(": ");
-    out.append(finding.message).append(" [").append(finding.rule->id).append("]\n");
-    out.append(with_caret(finding));
-    if (explained.insert({finding.file, finding.rule}).second) add_block(out, "why", finding.rule->why);
     const auto [example, first] = examples.try_emplace(finding.rule);
     if (first) example->second = migration::in_words_of(view.presentation.format, finding.rule->safe);
-    add_block(out, finding.safe == example->second ? "instead, for example" : "instead", finding.safe);
-    out.push_back('\n');
+    migration::Diagnostic diagnostic = cli::diagnostic_of(finding);
+    if (finding.safe == example->second && finding.safe.contains(";\n"))
+      diagnostic.fixes.front() = migration::edit_fix("for example", finding.safe);
+    out.append(describe(diagnostic, {.severity = to_string(finding.severity)})).append("\n\n");
     flush_to(out, sink);
   });
+  if (!view.presentation.has_summary) return out;
   for (const std::string& assumption : view.report.assumptions) out += "assumed: " + assumption + "\n";
   if (view.report.inferred_post_deploy > 0) {
     out += quantity(view.report.inferred_post_deploy, "migration") +
@@ -344,6 +312,16 @@ std::string junit(const LintView& view) {
 }
 
 }  // namespace
+
+migration::Diagnostic diagnostic_of(const migration::Finding& finding) {
+  migration::Diagnostic diagnostic{.file = finding.file,
+                                   .place = finding.place,
+                                   .problem = finding.message,
+                                   .rule = std::string(finding.rule->id),
+                                   .fixes = {migration::edit_fix("", finding.safe)}};
+  quote_line(finding, diagnostic);
+  return diagnostic;
+}
 
 void render(const LintView& view, std::string_view format, const Sink& sink) {
   if (format == "json") return sink(as_json(view));

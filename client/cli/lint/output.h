@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "migration/rules/diagnostic.h"
 #include "migration/rules/linter.h"
 
 namespace syzygy::cli {
@@ -26,6 +27,7 @@ struct Presentation {
   std::span<const migration::Rule* const> rules = migration::all_rules();
   std::string format;                               // of the directory; advice uses that tool's syntax
   std::string coverage;                             // replaces the number of statements in the summary
+  bool has_summary = true;                          // and the assumptions, in text
   boost::json::object fields;                       // added to the JSON report
   std::vector<boost::json::object> finding_fields;  // added to each finding in it; may be empty
 };
@@ -45,6 +47,8 @@ using Sink = std::function<void(std::string_view)>;
 // `format`: text, json, sarif (2.1.0), github (workflow commands), gitlab (code quality), junit. A report of 100,000
 // findings takes 50 MB, so text and github are streamed.
 void render(const LintView& view, std::string_view format, const Sink& sink);
+
+migration::Diagnostic diagnostic_of(const migration::Finding& finding);
 
 // The data or a property of a GitHub workflow command, as the runner decodes them.
 std::string for_workflow_command(std::string_view text, bool property);

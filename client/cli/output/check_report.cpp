@@ -14,6 +14,7 @@
 #include "base/name.h"
 #include "client/cli/lint/output.h"
 #include "client/cli/output/row_report.h"
+#include "migration/rules/rules.h"
 #include "workflow/check/git.h"
 #include "workflow/text/row_check_text.h"
 
@@ -58,29 +59,46 @@ std::string start_condition(const CheckReport& report) {
          "version check at start-up may refuse them, also on a restart";
 }
 
-// One line for all new foreign keys, which are too common for a finding each. Empty if there is none.
-std::string blocked_deletes(const CheckReport& report) {
-  constexpr std::size_t kTablesNamedMax = 5;
-  std::set<std::string> tables;
+// Of the objects that the rule's caveats are about; empty if there is none.
+std::string caveat_names(const CheckReport& report, const migration::Rule& rule) {
+  constexpr std::size_t kNamedMax = 5;
+  std::set<std::string> all;
   for (const migration::Finding& finding : report.lint.findings) {
-    if (workflow::is_about_old_deletes(finding)) tables.insert(sanitize_line(finding.about.name));
+    if (workflow::is_caveat(finding) && finding.rule == &rule) all.insert(sanitize_line(finding.about.name));
   }
-  if (tables.empty()) return {};
   std::string names;
-  for (const std::string& table : tables | std::views::take(kTablesNamedMax)) append_item(names, ", ", table);
-  if (tables.size() > kTablesNamedMax) names += fmt::format(" and {} more", tables.size() - kTablesNamedMax);
+  for (const std::string& name : all | std::views::take(kNamedMax)) append_item(names, ", ", name);
+  return all.size() > kNamedMax ? fmt::format("{} and {} more", names, all.size() - kNamedMax) : names;
+}
+
+// New foreign keys and enum values are too common for a finding each. These two return nothing if there is none.
+std::string blocked_deletes(const CheckReport& report) {
+  const std::string names = caveat_names(report, migration::kNewKeyBlocksDeletes);
+  if (names.empty()) return {};
   return "old code cannot delete a row of " + names + " once new code has referred to it with a new foreign key";
+}
+
+std::string new_enum_values(const CheckReport& report) {
+  const std::string names = caveat_names(report, migration::kNewEnumValue);
+  return names.empty() ? "" : "old code may read a new value of enum " + names + " once new code has written it";
+}
+
+std::vector<std::string> caveats(const CheckReport& report) {
+  std::vector<std::string> all{blocked_deletes(report), new_enum_values(report)};
+  std::erase(all, "");
+  return all;
 }
 
 // `file` is first_irreversible, as the format shows it.
 std::string rollback_window(const CheckReport& report, const std::string& file) {
   const std::string condition = start_condition(report);
-  const bool deletes_fail = !blocked_deletes(report).empty();
-  const std::string exception = deletes_fail ? ". Those deletes keep failing after a rollback" : "";
+  std::string lasting = blocked_deletes(report).empty() ? "" : "those deletes keep failing";
+  if (!new_enum_values(report).empty()) append_item(lasting, " and ", "the new values stay in their rows");
+  const std::string exception = lasting.empty() ? "" : ". After a rollback, " + lasting;
   if (report.first_irreversible.empty()) {
     if (!condition.empty()) return condition + exception;
-    return deletes_fail ? "at any time, but those deletes keep failing afterwards"
-                        : "at any time: the previous release is compatible with every migration";
+    return lasting.empty() ? "at any time: the previous release is compatible with every migration"
+                           : "at any time, but " + lasting + " afterwards";
   }
   const auto is_its_step = [&](const CheckedFile& one) { return one.is_step && one.path == report.first_irreversible; };
   const std::string start = std::ranges::any_of(report.after, is_its_step)
@@ -109,10 +127,11 @@ std::vector<std::string> row_notes(const CheckReport& report) {
 std::string rendered_findings(const CheckReport& report, std::string_view format) {
   Presentation presentation;
   presentation.format = report.advice_format;
+  presentation.has_summary = format != "text";
   LintView view{report.lint, std::vector<bool>(report.lint.findings.size(), true), {}, presentation};
   std::size_t index = 0;
   for (const migration::Finding& finding : report.lint.findings) {
-    const bool is_listed = format == "json" || !workflow::is_about_old_deletes(finding);
+    const bool is_listed = format == "json" || !workflow::is_caveat(finding);
     view.shown[index++] = is_listed;
     if (!is_listed) continue;
     if (finding.severity == migration::Severity::kError) ++view.counts.errors;
@@ -124,6 +143,8 @@ std::string rendered_findings(const CheckReport& report, std::string_view format
   return text;
 }
 
+migration::Place place_of(const CheckProblem& problem) { return problem.diagnostic.place.value_or(migration::Place{}); }
+
 // ---- text and github
 
 std::string verdict_lines(const CheckReport& report) {
@@ -133,31 +154,32 @@ std::string verdict_lines(const CheckReport& report) {
   }
   if (report.before.empty() && report.after.empty())
     return "no new migrations since " + sanitize_line(report.base) + "\n";
-  const std::string deletes = blocked_deletes(report);
+  std::string notes;
+  for (const std::string& caveat : caveats(report)) notes += "\n  note         " + caveat;
   return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +
-         file_names(report.before) + "\n  post-deploy  " + file_names(report.after) +
-         (deletes.empty() ? "" : "\n  note         " + deletes) + "\n  rollback     " +
+         file_names(report.before) + "\n  post-deploy  " + file_names(report.after) + notes + "\n  rollback     " +
          rollback_window(report, base_name(report.first_irreversible)) + "\n" + strict_verdict(report);
 }
 
 std::string annotation_of(const CheckProblem& problem, const std::string& directory) {
+  const std::string& path = problem.diagnostic.file;
   const std::string file =
-      problem.file.empty()
-          ? ""
-          : "file=" + for_workflow_command(workflow::path_in_repository(problem.file, directory), true) + ",";
-  return "::error " + file + "line=" + problem.line + ",title=" + for_workflow_command(problem.reason, true) +
-         "::" + for_workflow_command(problem.message, false) + "\n";
+      path.empty() ? "" : "file=" + for_workflow_command(workflow::path_in_repository(path, directory), true) + ",";
+  return fmt::format("::error {}line={},title={}::{}\n", file, place_of(problem).line,
+                     for_workflow_command(problem.reason, true),
+                     for_workflow_command(describe(problem.diagnostic, {.severity = ""}), false));
 }
 
-std::string check_as_lines(const CheckReport& report, std::string_view format) {
-  std::string text = std::ranges::all_of(report.lint.findings, workflow::is_about_old_deletes)
+std::string check_as_lines(const CheckReport& report, std::string_view format, std::size_t columns = 0) {
+  std::string text = std::ranges::all_of(report.lint.findings, workflow::is_caveat)
                          ? ""
-                         : rendered_findings(report, format) + "\n";
+                         : rendered_findings(report, format) + (format == "text" ? "" : "\n");
   for (const std::string& note : row_notes(report)) text += note + "\n\n";
   if (report.rows) text += row_summary(*report.rows) + "\n\n";
   for (const workflow::SkippedCheck& skipped : report.skipped) text += "not checked: " + skipped.message + "\n\n";
   for (const CheckProblem& problem : report.problems) {
-    text += format == "github" ? annotation_of(problem, report.directory) : problem.message + "\n\n";
+    text += format == "github" ? annotation_of(problem, report.directory)
+                               : describe(problem.diagnostic, {.columns = columns}) + "\n\n";
   }
   return text + verdict_lines(report);
 }
@@ -175,11 +197,18 @@ std::string check_as_json(const CheckReport& report) {
   };
   json::array problems;
   for (const CheckProblem& problem : report.problems) {
+    const migration::Diagnostic& one = problem.diagnostic;
+    json::array fixes;
+    for (const migration::Fix& fix : one.fixes)
+      fixes.push_back(json::object{{"kind", to_string(fix.kind)}, {"text", fix.words}, {"code", one.code_of(fix)}});
     problems.push_back(json::object{{"reason", problem.reason},
-                                    {"file", problem.file},
-                                    {"line", std::stoll(problem.line)},
-                                    {"message", problem.message},
-                                    {"rule", problem.rule}});
+                                    {"file", one.file},
+                                    {"line", place_of(problem).line},
+                                    {"column", place_of(problem).column},
+                                    {"message", describe(one, {.severity = ""})},
+                                    {"rule", one.rule},
+                                    {"question", one.question},
+                                    {"fixes", std::move(fixes)}});
   }
   json::parse_options lenient;
   lenient.allow_invalid_utf8 = true;  // as in a file name
@@ -191,6 +220,8 @@ std::string check_as_json(const CheckReport& report) {
                       {"no_rollback_after", report.first_irreversible},
                       {"rollback_condition", start_condition(report)},
                       {"blocked_deletes", blocked_deletes(report)},
+                      {"new_enum_values", new_enum_values(report)},
+                      {"assumptions", linted.at("assumptions")},
                       {"problems", problems},
                       {"findings", linted.at("findings")},
                       {"strict_failures", strict_failures(report)}};
@@ -249,9 +280,8 @@ std::vector<std::string> finding_notes(const CheckReport& report) {
   for (const migration::Severity severity :
        {migration::Severity::kError, migration::Severity::kWarning, migration::Severity::kNote}) {
     for (const migration::Finding& one : report.lint.findings) {
-      if (one.severity != severity || workflow::is_about_old_deletes(one)) continue;
-      notes.push_back(fmt::format("{}:{}: {}: {} [{}]\ninstead: {}", one.file, one.place.line, to_string(severity),
-                                  one.message, one.rule->id, one.safe));
+      if (one.severity != severity || workflow::is_caveat(one)) continue;
+      notes.push_back(describe(cli::diagnostic_of(one), {.severity = to_string(severity)}));
     }
   }
   return notes;
@@ -267,16 +297,14 @@ std::string comment_title(const CheckReport& report) {
 std::string check_as_markdown(const CheckReport& report) {
   std::vector<std::string> problems;
   problems.reserve(report.problems.size());
-  for (const CheckProblem& problem : report.problems) problems.push_back(problem.message);
+  for (const CheckProblem& problem : report.problems) problems.push_back(describe(problem.diagnostic));
   const std::vector<std::string> findings = finding_notes(report);
   std::string text =
       "### " + comment_title(report) + "\n\n" + notes_section(quantity(problems.size(), "problem"), problems);
   if (problems.empty() && !(report.before.empty() && report.after.empty())) {
-    const std::string deletes = blocked_deletes(report);
-    text += stage_section("Before the deployment", report.before) +
-            stage_section("After the deployment", report.after) +
-            (deletes.empty() ? "" : "**Note**: " + code_span(deletes) + "\n\n") + "**Rollback** is possible " +
-            rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
+    text += stage_section("Before the deployment", report.before) + stage_section("After the deployment", report.after);
+    for (const std::string& caveat : caveats(report)) text += "**Note**: " + code_span(caveat) + "\n\n";
+    text += "**Rollback** is possible " + rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
   }
   text += notes_section(quantity(findings.size(), "lint finding"), findings);
   if (report.rows) text += notes_section(row_summary(*report.rows), row_notes(report));
@@ -287,9 +315,9 @@ std::string check_as_markdown(const CheckReport& report) {
 
 }  // namespace
 
-std::string render_check(CheckReport report, std::string_view format) {
+std::string render_check(CheckReport report, std::string_view format, std::size_t columns) {
   if (format == "json") return check_as_json(report);
-  if (format == "text") return check_as_lines(report, format);
+  if (format == "text") return check_as_lines(report, format, columns);
   for (migration::Finding& finding : report.lint.findings) {
     finding.file = workflow::path_in_repository(finding.file, report.directory);
     // An annotation must not be an error in a check that passes.

@@ -8,7 +8,8 @@
 
 namespace syzygy::cli {
 
-// `format`: text, json, github (workflow commands) or markdown (a comment for the pull request).
-std::string render_check(workflow::CheckReport report, std::string_view format);
+// `format`: text, json, github (workflow commands) or markdown (a comment for the pull request). Text is
+// wrapped to `columns`, unless that is 0.
+std::string render_check(workflow::CheckReport report, std::string_view format, std::size_t columns = 0);
 
 }  // namespace syzygy::cli

@@ -6,7 +6,7 @@ if(SYZYGY_PORTABLE)
 endif()
 
 # What needs no database or process: the wire protocol, the detection of programs, and the files.
-syzygy_library(syzygy_capture_core conversation.cpp files.cpp meaning.cpp recording.cpp)
+syzygy_library(syzygy_capture_core conversation.cpp files.cpp meaning.cpp recording.cpp successor.cpp)
 target_link_libraries(syzygy_capture_core PUBLIC syzygy_capture_files PRIVATE syzygy_db fmt::fmt)
 
 syzygy_library(syzygy_capture capture.cpp loopback.cpp proxy.cpp tool_process.cpp tool_step.cpp workbench.cpp)

@@ -10,6 +10,7 @@
 
 #include "base/escaping.h"
 #include "base/sha256.h"
+#include "base/text_decoding.h"
 #include "migration/source/markers.h"
 #include "migration/source/text.h"
 
@@ -35,7 +36,8 @@ std::string hash_of_code(std::string_view code) {
 
 std::set<std::string> acceptances_in(std::string_view accepted) {
   std::set<std::string> lines;
-  for (const migration::Line& line : migration::lines_of(accepted)) {
+  const std::string decoded = decode_text(accepted).value_or("");
+  for (const migration::Line& line : migration::lines_of(decoded)) {
     const std::string_view text = line.text.substr(0, line.text.find_last_not_of(" \t\r") + 1);
     if (!text.empty() && !text.starts_with('#')) lines.emplace(text);
   }
@@ -150,6 +152,7 @@ std::string message_of(const ChangedSource& change, Merged merged) {
   std::string text = sanitize_line(change.file) + ": " + source +
                      (change.removed ? " was not found, but its captured SQL would still run."
                                      : " has changed since it was captured, and this file has the old SQL.");
+  if (merged == Merged::kNoAndSplitCaptures) return text + "\nTo capture it again, run: syzygy split";
   if (merged != Merged::kYes) {
     text += merged == Merged::kNo ? "\nDelete this file" : "\nIf this file is not merged yet, delete it";
     text += ", the parts that split made of it and the branch's later files, then run: syzygy capture";
@@ -186,7 +189,7 @@ Error with_capture_advice(Error error, const migration::Listing& listing) {
   if (std::ranges::none_of(listing.files, is_one_of_them)) return error;
   error.message = "two migrations have the number " + error.metadata.at("id") + ": " + first + " and " + second +
                   ".\nA captured file depends on the migrations before it, so do not renumber it. Bring the branch up "
-                  "to date, delete the captured files that it adds, then run: syzygy capture";
+                  "to date, then run: syzygy capture";
   return error;
 }
 

@@ -50,7 +50,7 @@ std::vector<ChangedSource> changed_sources(const migration::Listing& listing, co
 // The same, for the files on disk.
 std::vector<ChangedSource> changed_sources(const migration::Listing& listing, const Tool& tool);
 
-enum class Merged : std::uint8_t { kNo, kYes, kUnknown };
+enum class Merged : std::uint8_t { kNo, kNoAndSplitCaptures, kYes, kUnknown };
 
 // What has changed, and what to do.
 std::string message_of(const ChangedSource& change, Merged merged);
@@ -63,7 +63,7 @@ Result<void> accept_sources(const std::filesystem::path& directory, std::span<co
 // Whether the file has a record of the tool.
 bool is_captured(const migration::SourceFile& file);
 
-// An error of read_listing(). If captured files share a number, it advises capturing again instead of renumbering.
+// An error of read_listing(). If captured files share a number, it advises `capture` instead of renumbering.
 Error with_capture_advice(Error error, const migration::Listing& listing);
 
 }  // namespace syzygy::capture

@@ -6,52 +6,16 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "db/connection.h"
-#include "migration/sql/batched_statement.h"
+#include "migration/sql/batch_key.h"
 
 namespace syzygy::db {
 
-// Of the table that a statement changes. Names are as name_of() gives them.
-struct TableFacts {
-  enum class Obstacle : std::uint8_t { kNone, kNotATable, kChildTables, kRules };
-  struct Trigger {
-    std::string name;
-    std::string code;
-    bool on_every_row = false;  // it is the application's, and no column list limits it
-    bool changes_row = false;   // it can change a row before that is stored
-  };
-
-  Obstacle obstacle = Obstacle::kNone;
-  // The unique keys without NULL whose index returns rows in the order of `<`, and whose values survive as text. The
-  // primary key is first.
-  std::vector<std::vector<std::string>> keys = {};
-  // The types of those key columns whose bounds also hold for any column that equals them; text could differ by
-  // collation.
-  std::map<std::string, std::string> bounding_types = {};
-  std::vector<Trigger> triggers = {};  // for the statement's verb
-  bool refers_to_itself = false;       // by a foreign key, directly or through cascading deletes
-  // The columns that a constraint compares between rows only when the statement or transaction ends.
-  std::set<std::string> checked_late = {};
-  std::set<std::string> cascades_to = {};  // the tables that the statement may change through foreign key actions
-};
-
-// A relation or function that a statement refers to.
-struct Definition {
-  enum class Kind : std::uint8_t {
-    kTarget,    // it has rows of the table that the statement changes
-    kRelation,  // any other
-    kFunction,
-    kVolatileFunction,
-  };
-  std::string name;
-  Kind kind = Kind::kRelation;
-  std::string code = {};  // of a view or function
-};
+using TableFacts = migration::BatchedTable;
+using Definition = migration::UsedDefinition;
 
 struct ReplicaLag {
   Duration longest{0};

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "base/escaping.h"
+#include "base/text_decoding.h"
 #include "migration/source/source.h"
 #include "schema/description.h"
 
@@ -32,6 +33,11 @@ Result<SchemaFile> read_schema_file(const std::string& path) {
   SchemaFile file{path, ""};
   // Git may convert the line ends.
   for (std::string line; std::getline(in, line);) {
+    if (file.text.empty()) {
+      const auto first = decode_text(line);
+      if (!first) return invalid_file(path, first.error());
+      line = *first;
+    }
     if (line.ends_with('\r')) line.pop_back();
     file.text.append(line).append("\n");
   }

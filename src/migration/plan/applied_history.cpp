@@ -87,7 +87,11 @@ Result<void> AppliedHistory::check_unchanged() const {
     const auto applied = applied_.find(migration.id);
     if (applied == applied_.end() || applied->second->content.empty()) continue;
     if (migration.up.cannot_run || read_step_checksum(applied->second->content)) continue;  // see check_steps()
-    if (!same_file(applied->second->content, migration.up.content)) changed.push_back(&migration);
+    const std::string& content = applied->second->content;
+    // Its steps file shows that only trailing blanks have changed.
+    if (migration.steps_file && !migration.steps_file->refusal && content.starts_with(migration.steps_file->source))
+      continue;
+    if (!same_file(content, migration.up.content)) changed.push_back(&migration);
   }
   if (changed.empty()) return {};
   const Migration& first = *changed.front();
@@ -142,19 +146,22 @@ Result<void> AppliedHistory::check_visible_to_gate(const Migration& migration, c
                 {{"id", id.value}, {"file", migration.up.path}, {"applied", first.value}});
 }
 
-// A migration that was abandoned and then corrected is pending behind those that overtook its earlier text. It cannot
-// take a higher number, and needs none if the order does not matter.
-bool AppliedHistory::is_independent_correction(const Migration& migration, const AppliedStep& later) const {
+// Besides the formats whose tools allow it, this serves a migration that was abandoned and then corrected: it is
+// pending behind those that overtook its earlier text, and cannot take a higher number.
+bool AppliedHistory::may_follow(const Migration& migration, const AppliedStep& later) const {
   const Migration* other = order_.find(later.id);
-  if (other == nullptr || !is_amended(original_of(migration).up)) return false;
+  const Migration& original = original_of(migration);
+  if (other == nullptr || !(original.may_run_late || is_amended(original.up))) return false;
+  if (other->depends && std::ranges::count(*other->depends, migration.id) > 0) return false;
+  if (other->depends && original.may_run_late) return true;
   const auto footprint = [&](const Migration& one) -> std::optional<Footprint> {
     const auto read = read_script(request_, original_of(one).up);
     if (!read) return std::nullopt;
     return file_footprint_of(request_.dialect, read->statements, read->analyses, {});
   };
-  const auto corrected = footprint(migration);
+  const auto pending = footprint(migration);
   const auto applied = footprint(*other);
-  return corrected && applied && why_in_order(*corrected, *applied).empty();
+  return pending && applied && why_in_order(*pending, *applied).empty();
 }
 
 Result<void> AppliedHistory::check_order(const Migration& migration, const StageDecision& decision) const {
@@ -169,7 +176,7 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   for (const AppliedStep* later : applied_after(id)) {
     // Earlier versions applied every directory by number, and such a database must be able to continue.
     if (!has_number(later->id) || IdOrder{}(later->id, id)) continue;
-    if (may_have_been_overtaken(id, *later) || is_independent_correction(migration, *later)) continue;
+    if (may_have_been_overtaken(id, *later) || may_follow(migration, *later)) continue;
     highest_step = later;
     all_pre_deploy = all_pre_deploy && later->stage == Stage::kPreDeploy;
   }
@@ -178,10 +185,15 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   const bool was_held_back = may_have_waited && all_pre_deploy;
   if (highest_step == nullptr || was_held_back) return {};
   const StepId& highest = highest_step->id;
+  const std::string own = migration_id(id).value;
+  const std::string if_merged =
+      request_.for_author ? ""
+                          : "\nA merged file keeps its number. Copy its SQL to a new migration, and run: " +
+                                suggest(suggested::kWithdraw, request_.command_flags, {own, "--reason", "..."});
   return refuse("OUT_OF_ORDER",
                 migration.up.path + ": migration " + id.value + " is pending, but the later migration " +
                     highest.value +
-                    " is already applied; give it a higher number, or apply it with --allow-out-of-order",
+                    " is already applied; give it a higher number, or apply it with --allow-out-of-order" + if_merged,
                 {{"id", id.value}, {"file", migration.up.path}, {"applied", highest.value}});
 }
 

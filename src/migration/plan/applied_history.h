@@ -38,7 +38,8 @@ class AppliedHistory {
 
   // Rejects a directory in which an applied migration was changed.
   [[nodiscard]] Result<void> check_unchanged() const;
-  // Rejects a pending migration that precedes an applied one, as when a branch is merged late.
+  // Rejects a pending migration that precedes an applied one, as when a branch is merged late, unless it may_follow()
+  // it.
   [[nodiscard]] Result<void> check_order(const Migration& migration, const StageDecision& decision) const;
   // Rejects a migration whose text is already applied under a number that no file has any more.
   [[nodiscard]] Result<void> check_number(const Migration& migration, const Read& read) const;
@@ -48,7 +49,7 @@ class AppliedHistory {
  private:
   void note_backfills();
   [[nodiscard]] bool may_have_been_overtaken(const StepId& id, const AppliedStep& later) const;
-  [[nodiscard]] bool is_independent_correction(const Migration& migration, const AppliedStep& later) const;
+  [[nodiscard]] bool may_follow(const Migration& migration, const AppliedStep& later) const;
   [[nodiscard]] bool has_newer_text(const StepId& id) const;
   [[nodiscard]] const Migration* moved_from(const Migration& changed) const;
   [[nodiscard]] Result<void> check_visible_to_gate(const Migration& migration, const StageDecision& decision) const;

@@ -1,4 +1,7 @@
-// stage_question.h - the error of a single-stage plan with ambiguous migrations. It lists them all, with every fix.
+// stage_question.h - the error of a single-stage plan with ambiguous migrations. It lists them all.
+//
+// For pending migrations, the workflows replace its advice with that of the verdict, which knows what each stage
+// breaks.
 #pragma once
 
 #include <string>
@@ -22,13 +25,16 @@ struct StageQuestion {
   std::vector<About> about = {};
   StepId settled_after = {};  // a value of stages_after that would fix the plan; empty if none would
 
-  // REQUIRES: `about` is not empty. The reason and metadata come from its first element.
+  // REQUIRES: `about` is not empty. The reason and metadata come from its first element, except for "stages_after".
   [[nodiscard]] Error ask(const CommandFlags& flags) const;
   // The variant for the author of the files: each migration separately, with the change to make in it.
   [[nodiscard]] Error ask_author() const;
   // A suffix that suggests stages_after, for errors that it could fix; otherwise empty.
   [[nodiscard]] std::string or_old() const;
 };
+
+// As StageQuestion::or_old().
+std::string stages_after_advice(const std::string& id);
 
 std::string flag_of(PlanStage asked);  // "--pre-deploy", "--post-deploy"
 

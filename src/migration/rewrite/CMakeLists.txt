@@ -16,6 +16,6 @@ syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   recipes/drop_default.cpp recipes/drop_index.cpp recipes/fill_columns.cpp recipes/rename_column.cpp
   recipes/rename_table.cpp recipes/set_default.cpp recipes/set_not_null.cpp recipes/sqlite_add_column.cpp
   recipes/sqlite_drop_column.cpp recipes/sqlite_rename.cpp recipes/sqlite_unique_index.cpp
-  fill_answers.cpp)
+  fill_answers.cpp existence_guards.cpp recreated_indexes.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

@@ -21,12 +21,12 @@ bool changes_bridged_table(const SplitDraft& draft, const Piece& piece, const Pi
 
 std::unexpected<Error> refuse_during_bridge(const SplitDraft& draft, const Piece& change, const Piece& bridge) {
   return draft.refuse(change.statement, "SPLIT_REFUSED",
-                      "\"" + draft.excerpt_of(change.statement) + "\" would change the triggers or policies of " +
-                          describe(bridge.subject().object) + " while triggers keep its column " +
-                          bridge.bridged.back() + " current (" + draft.place(bridge.statement) +
-                          "), so they could meet an outdated value. Recipe: if the statement works without that change "
-                          "to the column, move it to an earlier migration, and otherwise to a later release; or leave "
-                          "the file unsplit and set its stage with -- syzygy:stage");
+                      "this statement would change the triggers or policies of " + describe(bridge.subject().object) +
+                          " while triggers keep its column " + bridge.bridged.back() + " current (" +
+                          draft.line(bridge.statement) + "), so they could meet an outdated value",
+                      {edit_fix("move it to an earlier migration if it works without that change to the column, and "
+                                "otherwise to a later release"),
+                       unsplit_fix()});
 }
 
 // A later migration without a stage marker would replace the function before the deployment, while the bridge exists.
@@ -41,12 +41,12 @@ Result<void> check_later_functions(const SplitDraft& draft, const Piece& rename)
       const Action& action = analyses[i].actions.front();
       if (!is_trigger_function(action) || !draft.directory.exists(action.object)) continue;
       if (!has_any_name((*statements)[i].text, {&name, 1}, kRoutineBodyDepth)) continue;
-      return draft.refuse(rename.statement, "SPLIT_REFUSED",
-                          at(later.up.path, (*statements)[i].place) + " would give " + describe(action.object) +
-                              " the name " + name +
-                              " before the deployment, when a trigger finds an outdated value there. Recipe: move that "
-                              "statement into this migration, or, if the function serves other tables, give its "
-                              "migration -- syzygy:stage pre_deploy");
+      return draft.refuse(
+          rename.statement, "SPLIT_REFUSED",
+          at(later.up.path, (*statements)[i].place) + " would give " + describe(action.object) + " the name " + name +
+              " before the deployment, when a trigger finds an outdated value there",
+          {edit_fix("move that statement into this migration"),
+           edit_fix("if the function serves other tables, give its migration", "-- syzygy:stage pre_deploy")});
     }
   }
   return {};

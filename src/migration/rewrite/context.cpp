@@ -16,29 +16,33 @@ bool Added::has_default(const std::string& value) const {
 
 void Context::note(const std::string& text) const { notes.push_back(at(path, statements[index].place) + ": " + text); }
 
-std::unexpected<Error> Context::refuse(std::string reason, const std::string& why,
-                                       std::map<std::string, std::string> metadata) const {
-  metadata["file"] = path;
-  metadata["line"] = std::to_string(line());
-  return failure(ErrorCode::kFailedPrecondition, std::move(reason), at(path, statements[index].place) + ": " + why,
-                 std::move(metadata));
+std::unexpected<Error> Context::refuse(Refusal refusal) const {
+  return refusal_at(options.dialect, path, statements[index], std::move(refusal));
+}
+
+std::unexpected<Error> Context::refuse(std::string problem, std::vector<Fix> fixes) const {
+  return refuse({.problem = std::move(problem), .fixes = std::move(fixes)});
+}
+
+std::unexpected<Error> Context::ask(std::string problem, std::string question, std::vector<Fix> fixes) const {
+  return refuse({"SPLIT_STAGE_NEEDED", std::move(problem), std::move(question), std::move(fixes)});
 }
 
 std::unexpected<Error> Context::not_taken_apart() const {
   if (begins_with("DO")) {
-    return refuse("SPLIT_NOT_UNDERSTOOD",
-                  "this DO block contains a statement that needs rewriting. Move that statement out of the block, or "
-                  "pass --organize to sort the statements without rewriting them");
+    return refuse({.reason = "SPLIT_NOT_UNDERSTOOD",
+                   .problem = "this DO block contains a statement that needs rewriting",
+                   .fixes = {edit_fix("move that statement out of the block"),
+                             split_fix("only sort the statements by stage", "--organize")}});
   }
-  return refuse("SPLIT_NOT_UNDERSTOOD",
-                "cannot rewrite this statement (it is larger than " + std::to_string(kDeparseBytesMax >> 10) +
-                    " KiB, or cannot be written back exactly); write each of its subcommands as a separate statement");
+  return refuse({.reason = "SPLIT_NOT_UNDERSTOOD",
+                 .problem = "cannot rewrite this statement (it is larger than " +
+                            std::to_string(kDeparseBytesMax >> 10) + " KiB, or cannot be written back exactly)",
+                 .fixes = {edit_fix("write each of its subcommands as a separate statement")}});
 }
 
-std::unexpected<Error> Context::ask_for_stage(const std::string& sql, const std::string& why) const {
-  constexpr std::size_t kExcerptBytes = 60;
-  return refuse("SPLIT_STAGE_NEEDED", "\"" + excerpt(options.dialect, sql, kExcerptBytes) + "\" " + why +
-                                          ". Pass --stage pre_deploy or --stage post_deploy");
+std::unexpected<Error> Context::ask_for_stage(const std::string& why) const {
+  return ask("this statement " + why, "When can it run?", either_stage());
 }
 
 std::string Context::name_of_table(const ObjectName& table) const {
@@ -84,7 +88,7 @@ Result<Piece> Context::as_classified(const Classification& classification, const
   if (classification.verdict == Verdict::kNeutral) kept.staging = Piece::Staging::kNeutral;
   if (classification.verdict == Verdict::kPostDeploy) kept.stage = Stage::kPostDeploy;
   if (classification.verdict == Verdict::kAmbiguous) {
-    if (!unclear) return ask_for_stage(sql, classification.why);
+    if (!unclear) return ask_for_stage(classification.why);
     kept.stage = *unclear;
   }
   return kept;

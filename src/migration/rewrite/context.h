@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/piece.h"
+#include "migration/rewrite/refusal.h"
 #include "migration/rewrite/removed_statements.h"
 #include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
@@ -80,11 +81,13 @@ struct Context {
 
   // --- Messages. Each begins with the statement's place.
   void note(const std::string& text) const;
-  [[nodiscard]] std::unexpected<Error> refuse(std::string reason, const std::string& why,
-                                              std::map<std::string, std::string> metadata = {}) const;
+  [[nodiscard]] std::unexpected<Error> refuse(Refusal refusal) const;
+  [[nodiscard]] std::unexpected<Error> refuse(std::string problem, std::vector<Fix> fixes) const;
+  // For a question that --stage answers.
+  [[nodiscard]] std::unexpected<Error> ask(std::string problem, std::string question, std::vector<Fix> fixes) const;
   [[nodiscard]] std::unexpected<Error> not_taken_apart() const;
-  // `why` says what makes the stage of `sql` ambiguous.
-  [[nodiscard]] std::unexpected<Error> ask_for_stage(const std::string& sql, const std::string& why) const;
+  // `why` says what makes the stage of the statement ambiguous.
+  [[nodiscard]] std::unexpected<Error> ask_for_stage(const std::string& why) const;
 
   // --- Names as SQL. Those in the project's own schema stay unqualified, since that schema may differ per database.
   [[nodiscard]] std::string name_of_table(const ObjectName& table) const;

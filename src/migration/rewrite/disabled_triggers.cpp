@@ -96,10 +96,9 @@ Result<void> check_triggers_are_skipped(const SplitDraft& draft) {
     if (!draft.up.removed.without_triggers.contains(piece.statement) || !fires_triggers(piece)) continue;
     return draft.refuse(
         piece.statement, "SPLIT_REFUSED",
-        "\"" + draft.excerpt_of(piece.statement) +
-            "\" runs while triggers are disabled, and split has no backfill for it that could skip "
-            "them. Recipe: move it, with the DISABLE and ENABLE TRIGGER, to a migration of its own, and "
-            "set its stage with -- syzygy:stage");
+        "this statement runs while triggers are disabled, and split has no backfill for it that could skip them",
+        {edit_fix("move it, with the DISABLE and ENABLE TRIGGER, to a migration of its own, and set its stage with -- "
+                  "syzygy:stage")});
   }
   return {};
 }

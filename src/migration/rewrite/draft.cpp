@@ -18,11 +18,11 @@ Result<Half> read_half(Dialect dialect, const Script& script) {
   half.chunks = cut_chunks(dialect, script.text, half.statements);
   half.last = half.statements.size();
   if (mode && !script.no_transaction && (!mode->atomic || mode->begin != 0)) {
-    return failure(ErrorCode::kFailedPrecondition, "TRANSACTION_CONTROL",
-                   script.path +
-                       ": the file mixes its own BEGIN and COMMIT with other statements; remove them, since each split "
-                       "file already runs in a transaction",
-                   {{"file", script.path}});
+    return std::unexpected(
+        error_with("TRANSACTION_CONTROL",
+                   {.file = script.path,
+                    .problem = "the file mixes its own BEGIN and COMMIT with other statements",
+                    .fixes = {edit_fix("remove them, since each split file already runs in a transaction")}}));
   }
   if (mode && mode->unwrap) {
     ++half.first;
@@ -61,14 +61,14 @@ std::string SplitDraft::place(std::size_t statement) const {
   return at(migration.up.path, up.statements[statement].place);
 }
 
-std::string SplitDraft::excerpt_of(std::size_t statement) const {
-  constexpr std::size_t kExcerptBytes = 60;
-  return excerpt(options.dialect, up.statements[statement].text, kExcerptBytes);
+std::string SplitDraft::line(std::size_t statement) const {
+  return "line " + std::to_string(up.statements[statement].place.line);
 }
 
-std::unexpected<Error> SplitDraft::refuse(std::size_t statement, std::string reason, const std::string& why) const {
-  return failure(ErrorCode::kFailedPrecondition, std::move(reason), place(statement) + ": " + why,
-                 {{"file", migration.up.path}, {"line", std::to_string(up.statements[statement].place.line)}});
+std::unexpected<Error> SplitDraft::refuse(std::size_t statement, std::string reason, std::string problem,
+                                          std::vector<Fix> fixes) const {
+  return refusal_at(options.dialect, migration.up.path, up.statements[statement],
+                    {.reason = std::move(reason), .problem = std::move(problem), .fixes = std::move(fixes)});
 }
 
 }  // namespace syzygy::migration

@@ -11,6 +11,7 @@
 
 #include "migration/rewrite/chunks.h"
 #include "migration/rewrite/piece.h"
+#include "migration/rewrite/refusal.h"
 #include "migration/rewrite/removed_statements.h"
 #include "migration/rewrite/split.h"
 
@@ -57,8 +58,9 @@ struct SplitDraft {
 
   // For messages about a statement of `up`.
   [[nodiscard]] std::string place(std::size_t statement) const;
-  [[nodiscard]] std::string excerpt_of(std::size_t statement) const;
-  [[nodiscard]] std::unexpected<Error> refuse(std::size_t statement, std::string reason, const std::string& why) const;
+  [[nodiscard]] std::string line(std::size_t statement) const;  // "line 3"
+  [[nodiscard]] std::unexpected<Error> refuse(std::size_t statement, std::string reason, std::string problem,
+                                              std::vector<Fix> fixes) const;
 };
 
 // Unlike same_object(), false for two actions that have no object.

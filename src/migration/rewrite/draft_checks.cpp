@@ -22,9 +22,8 @@ constexpr const char* kLeftOpen = "access would be wider in between than before 
 std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from,
                               const std::string& harm) {
   return draft.refuse(statement, "SPLIT_REFUSED",
-                      "\"" + draft.excerpt_of(statement) + "\" would end up in a different migration than \"" +
-                          draft.excerpt_of(from) + "\" (" + draft.place(from) + "), and " + harm +
-                          ". Recipe: keep both in one migration, and set its stage with -- syzygy:stage");
+                      "this statement would end up in a different migration than " + draft.line(from) + ", and " + harm,
+                      {unsplit_fix()});
 }
 
 Result<void> check_later_access(const SplitDraft& draft) {
@@ -91,10 +90,9 @@ Result<void> check_drops(const SplitDraft& draft) {
           std::ranges::any_of(piece.analysis.actions, validates)) {
         return draft.refuse(
             piece.statement, "SPLIT_ORDER",
-            "\"" + draft.excerpt_of(piece.statement) + "\" can fail on existing rows, but may depend on \"" +
-                draft.excerpt_of(in_earlier_file->statement) + "\" (" + draft.place(in_earlier_file->statement) +
-                "), after which the previous release cannot run again. Move it above that statement, "
-                "with the names that exist there, or to a later migration");
+            "this statement can fail on existing rows, but may depend on " + draft.line(in_earlier_file->statement) +
+                ", after which the previous release cannot run again",
+            {edit_fix("move it above that statement, with the names that exist there, or to a later migration")});
       }
       const bool is_scratch = piece.neutral() || !piece.drops.empty();
       if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
@@ -182,21 +180,21 @@ Result<void> check_session_state(const SplitDraft& draft, std::size_t index, con
   const bool local = is_set_local(action) && (sets(action, "search_path") || sets(action, "role"));
   const auto* const select = action.as<op::Select>();
   if (action.is<op::Savepoint>() && draft.files.size() > 1) {
-    return draft.refuse(statement, "SPLIT_REFUSED",
-                        "a savepoint cannot span migrations. Recipe: remove it, together with the statements that are "
-                        "rolled back to it");
+    return draft.refuse(statement, "SPLIT_REFUSED", "a savepoint cannot span migrations",
+                        {edit_fix("remove it, together with the statements that are rolled back to it")});
   }
   if (draft.pieces[index].setting() && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
-    return draft.refuse(statement, "SPLIT_REFUSED",
-                        "changes a setting, which each split file needs, and advances a sequence, which must happen "
-                        "only once. Recipe: use two separate statements");
+    return draft.refuse(
+        statement, "SPLIT_REFUSED",
+        "changes a setting, which each split file needs, and advances a sequence, which must happen only once",
+        {edit_fix("use two separate statements")});
   }
   if (local && std::ranges::any_of(draft.files,
                                    [&](const DraftFile& file) { return file.outside && file.pieces.back() > index; })) {
     return draft.refuse(statement, "SPLIT_REFUSED",
                         "sets " + action.get<op::Set>().name +
-                            " for its transaction, but a later statement must run outside a transaction. Recipe: use "
-                            "SET without LOCAL");
+                            " for its transaction, but a later statement must run outside a transaction",
+                        {edit_fix("use SET without LOCAL")});
   }
   return {};
 }
@@ -274,20 +272,17 @@ Result<void> check_order(const SplitDraft& draft) {
       const std::string why = why_not_after(earlier, later, draft.schema);
       if (why.empty()) continue;
       if (earlier.statement == later.statement) {
-        return draft.refuse(
-            earlier.statement, "SPLIT_ORDER",
-            "\"" + draft.excerpt_of(earlier.statement) +
-                "\" has a pre_deploy subcommand that may depend on a post_deploy one: " + why +
-                ". Move the pre_deploy subcommand to an earlier migration if it does not, or to a later "
-                "release if it does");
+        return draft.refuse(earlier.statement, "SPLIT_ORDER",
+                            "this statement has a pre_deploy subcommand that may depend on a post_deploy one: " + why,
+                            {edit_fix("move the pre_deploy subcommand to an earlier migration if it does not, or to a "
+                                      "later release if it does")});
       }
-      return draft.refuse(earlier.statement, "SPLIT_ORDER",
-                          "\"" + draft.excerpt_of(earlier.statement) +
-                              "\" is post_deploy and would have to move after \"" + draft.excerpt_of(later.statement) +
-                              "\" (" + draft.place(later.statement) +
-                              "), which is pre_deploy, and that may be unsafe: " + why +
-                              ". If the later statement does not depend on this one, move it to a separate, earlier "
-                              "migration; otherwise leave the file unsplit and set its stage with -- syzygy:stage");
+      return draft.refuse(
+          earlier.statement, "SPLIT_ORDER",
+          "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
+              ", which is pre_deploy, and that may be unsafe: " + why,
+          {edit_fix("if that line does not depend on this one, move it to a separate, earlier migration"),
+           unsplit_fix()});
     }
   }
   return {};
@@ -302,10 +297,9 @@ Result<void> check_cleanups(const SplitDraft& draft) {
     for (const Action& change : draft.effects[i].actions) {
       const std::string problem = why_cleanup_is_broad(change, draft.up.statements[i].text, draft.effects, i);
       if (problem.empty()) continue;
-      return draft.refuse(
-          i, "SPLIT_STAGE_NEEDED",
-          "\"" + draft.excerpt_of(i) + "\" " + problem + ". Either " + std::string(kNarrowCleanup) +
-              ", or pass --stage post_deploy to accept that, and that new code can read NULL until then");
+      return draft.refuse(i, "SPLIT_STAGE_NEEDED", "this statement " + problem,
+                          {edit_fix(std::string(kNarrowCleanup)),
+                           stage_fix("accept that, and that new code can read NULL until then", Stage::kPostDeploy)});
     }
   }
   return {};
@@ -332,11 +326,10 @@ Result<void> check_columns(const SplitDraft& draft) {
       };
       if (!dropped.is<op::DropColumn>() || std::ranges::none_of(actions, again)) continue;
       if (!is_here(Stage::kPreDeploy) || !is_here(Stage::kPostDeploy)) continue;
-      return draft.refuse(
-          i, "SPLIT_REFUSED",
-          "drops column " + dropped.part + " of " + describe(dropped.object) +
-              " and adds it again, but old code needs the old column and new code the new one. Recipe: give the new "
-              "column another name, move the code to it, and drop the old one after the deployment");
+      return draft.refuse(i, "SPLIT_REFUSED",
+                          "drops column " + dropped.part + " of " + describe(dropped.object) +
+                              " and adds it again, but old code needs the old column and new code the new one",
+                          {model_fix("give the new column another name")});
     }
   }
   return {};
@@ -346,9 +339,9 @@ Result<void> check_isolation(const SplitDraft& draft) {
   for (std::size_t i = draft.up.first; i < draft.up.last && !draft.migration.up.no_transaction; ++i) {
     if (!match_sql(draft.up.statements[i].text, "SET TRANSACTION ISOLATION LEVEL {level}")) continue;
     return draft.refuse(
-        i, "SPLIT_REFUSED",
-        "sets the isolation level, which separate files cannot share. Keep "
-        "the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage");
+        i, "SPLIT_REFUSED", "sets the isolation level, which separate files cannot share",
+        {edit_fix(
+            "keep the statements between BEGIN and COMMIT, and add -- syzygy:no-transaction and -- syzygy:stage")});
   }
   return {};
 }

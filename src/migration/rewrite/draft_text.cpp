@@ -201,12 +201,11 @@ Result<void> write_down(SplitDraft& draft) {
   for (std::size_t i = down.first; i < down.last; ++i) {
     const auto file = file_undone_by(draft, down.analyses[i]);
     if (!file) {
-      return failure(ErrorCode::kFailedPrecondition, "SPLIT_DOWN",
-                     at(draft.migration.down->path, down.statements[i].place) +
-                         ": cannot determine which split file this down statement reverts, because no up statement "
-                         "uses the same object; split the migration manually, or remove the down migration and add "
-                         "it to the split files afterwards",
-                     {{"file", draft.migration.down->path}, {"line", std::to_string(down.statements[i].place.line)}});
+      return refusal_at(draft.options.dialect, draft.migration.down->path, down.statements[i],
+                        {.reason = "SPLIT_DOWN",
+                         .problem = "cannot determine which split file this down statement reverts, because no up "
+                                    "statement uses the same object",
+                         .fixes = {edit_fix("remove the down migration, and add it to the split files afterwards")}});
     }
     texts[*file] += ended(down.chunks.statements[i].text());
     if (down.analyses[i].in_transaction == InTransaction::kRefused) draft.files[*file].part.down_no_transaction = true;

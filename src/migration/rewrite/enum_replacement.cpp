@@ -188,12 +188,14 @@ class EnumWriter {
   Result<std::vector<Restated>> write() {
     const bool accepted = draft_.options.stage_for(first_.statement.place.line) == Stage::kPostDeploy;
     if (const std::string problem = obstacle(); !problem.empty() && !accepted) {
-      return failure(ErrorCode::kFailedPrecondition, "SPLIT_STAGE_NEEDED",
-                     fmt::format("{}: replaces {}, whose columns keep the old type until after the deployment. {} If "
-                                 "so, pass --stage post_deploy. Otherwise add the new values with ADD VALUE, release "
-                                 "code that accepts all values, and replace the type in a later release",
-                                 at(draft_.migration.up.path, first_.statement.place), describe(its_.type), problem),
-                     {{"file", draft_.migration.up.path}, {"line", std::to_string(first_.statement.place.line)}});
+      return refusal_at(
+          draft_.options.dialect, draft_.migration.up.path, first_.statement,
+          {"SPLIT_STAGE_NEEDED",
+           "replaces " + describe(its_.type) + ", whose columns keep the old type until after the deployment",
+           problem,
+           {stage_fix("if so", Stage::kPostDeploy),
+            model_fix(
+                "if not, only add values now, and replace the type once the released code accepts all of them")}});
     }
     std::vector<Restated> result;
     std::size_t next = 0;

@@ -2,9 +2,9 @@
 
 #include <set>
 
-#include "base/shell.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/steps_layout.h"
+#include "migration/rules/fixes.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
@@ -31,7 +31,8 @@ bool can_have_steps(const Migration& migration) {
 
 }  // namespace
 
-void find_missing_steps(const std::vector<Migration>& migrations, const StageRules& stages, ReleaseVerdict& verdict) {
+void find_missing_steps(const std::vector<Migration>& migrations, const VerdictOptions& options,
+                        ReleaseVerdict& verdict) {
   Schema schema;
   std::size_t replayed = 0;
   std::set<std::size_t> tried;
@@ -46,15 +47,14 @@ void find_missing_steps(const std::vector<Migration>& migrations, const StageRul
       replay_with_attachments(statements_of(Dialect::kPostgres, earlier.up), schema, earlier.schema);
     }
     SplitOptions split;
-    split.stages = stages;
+    split.stages = options.stages;
     split.fills = {{"", FillMode::kFollow}};  // every answer has a recipe
     split.earlier = {migrations.data(), index};
     if (!split_has_recipe(migrations[index], schema, split)) continue;
     missing.insert(index);
     objection.split_has_recipe = objection.stops_migrate = true;
     objection.problem += ", and the migration has no steps file";
-    objection.fix = "Run syzygy split " + for_shell(objection.file) + ", or, if the lock is acceptable, " +
-                    ignore_advice(objection);
+    objection.fixes = {fix_by_split(objection, options), ignore_fix(objection, "if the lock is acceptable")};
   }
   // Nothing is known about the recipes of the migrations past the limit.
   std::erase_if(verdict.objections, [&](const Objection& one) {

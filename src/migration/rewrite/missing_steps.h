@@ -11,7 +11,8 @@
 namespace syzygy::migration {
 
 // For each of the first few such migrations, keeps one objection to a blocked table, which then advises `split` and
-// stops `migrate`. REQUIRES: `verdict` is judge_release() of these migrations, with these stages, for PostgreSQL.
-void find_missing_steps(const std::vector<Migration>& migrations, const StageRules& stages, ReleaseVerdict& verdict);
+// stops `migrate`. REQUIRES: `verdict` is judge_release() of these migrations, with these options, for PostgreSQL.
+void find_missing_steps(const std::vector<Migration>& migrations, const VerdictOptions& options,
+                        ReleaseVerdict& verdict);
 
 }  // namespace syzygy::migration

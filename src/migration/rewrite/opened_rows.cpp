@@ -76,10 +76,10 @@ Result<void> check_readers(const SplitDraft& draft, std::size_t statement, const
     if (std::ranges::none_of(reader.actions, uses_rows) || std::ranges::none_of(reader.names, is_it)) continue;
     if (file_of_statement(draft, i) >= file_of_statement(draft, statement)) continue;
     return draft.refuse(i, "SPLIT_ORDER",
-                        "\"" + draft.excerpt_of(i) + "\" would not see every row of " + describe(table) +
-                            ", because \"" + draft.excerpt_of(statement) + "\" (" + draft.place(statement) +
-                            ") must wait for the drop. Restore row-level security after this statement, or move "
-                            "the three statements to a migration with -- syzygy:stage post_deploy");
+                        "this statement would not see every row of " + describe(table) + ", because " +
+                            draft.line(statement) + " must wait for the drop",
+                        {edit_fix("restore row-level security after this statement"),
+                         edit_fix("move the three statements to a migration with", "-- syzygy:stage post_deploy")});
   }
   return {};
 }
@@ -115,11 +115,12 @@ Result<void> check_openings(const SplitDraft& draft) {
                    file_of_statement(draft, opening.drop);
       };
       if (std::ranges::any_of(draft.pieces, is_early)) {
-        return draft.refuse(i, "SPLIT_REFUSED",
-                            "\"" + draft.excerpt_of(i) + "\" could open the rows of " +
-                                describe(opening.action->table()) + " before " + draft.place(opening.drop) +
-                                " drops it. Recipe: remove what concerns that table, or write it as a statement of its "
-                                "own, directly above the drop");
+        return draft.refuse(
+            i, "SPLIT_REFUSED",
+            "this statement could open the rows of " + describe(opening.action->table()) + " before " +
+                draft.line(opening.drop) + " drops it",
+            {edit_fix(
+                "remove what concerns that table, or write it as a statement of its own, directly above the drop")});
       }
       SYZYGY_TRY(check_readers(draft, i, opening));
     }

@@ -62,11 +62,12 @@ std::vector<std::string> notes_on_moved_changes(const SplitDraft& draft) {
     if (!takes_effect(piece) || draft.answer_for(piece.statement) == piece.stage) continue;
     if (!noted.insert(piece.statement).second) continue;
     if (piece.opens_until) {
-      notes.push_back(draft.place(piece.statement) + ": \"" + draft.excerpt_of(piece.statement) +
-                      "\" could open rows to old code, so it runs with the drop at " + draft.place(*piece.opens_until));
+      notes.push_back(draft.place(piece.statement) +
+                      ": this statement could open rows to old code, so it runs with the drop at " +
+                      draft.place(*piece.opens_until));
       continue;
     }
-    notes.push_back(draft.place(piece.statement) + ": \"" + draft.excerpt_of(piece.statement) + "\" " +
+    notes.push_back(draft.place(piece.statement) + ": this statement " +
                     (late
                          ? "is pre_deploy unsplit, but takes full effect only after the deployment, while new code runs"
                          : "is post_deploy unsplit, but takes effect before the deployment, while old code runs"));

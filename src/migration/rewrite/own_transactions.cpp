@@ -7,6 +7,7 @@
 
 #include "migration/effects/effects.h"
 #include "migration/rewrite/chunks.h"
+#include "migration/rewrite/refusal.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/script_analysis.h"
@@ -69,12 +70,12 @@ class TransactionSplitter {
 
  private:
   [[nodiscard]] std::unexpected<Error> refuse(std::size_t statement, std::string reason, const std::string& why) const {
-    const Place place = statements_[statement].place;
-    return failure(ErrorCode::kFailedPrecondition, std::move(reason),
-                   at(migration_.up.path, place) + ": " + why +
-                       ". Remove the file's BEGIN and COMMIT, since each split file already runs in a transaction, or "
-                       "leave it unsplit and set its stage with -- syzygy:stage",
-                   {{"file", migration_.up.path}, {"line", std::to_string(place.line)}});
+    return refusal_at(
+        options_.dialect, migration_.up.path, statements_[statement],
+        {.reason = std::move(reason),
+         .problem = why,
+         .fixes = {edit_fix("remove the file's BEGIN and COMMIT, since each split file already runs in a transaction"),
+                   unsplit_fix()}});
   }
 
   [[nodiscard]] bool is_control(std::size_t statement) const {

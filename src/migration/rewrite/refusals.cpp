@@ -1,77 +1,58 @@
 #include "migration/rewrite/refusals.h"
 
-#include <fmt/format.h>
-
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
 namespace syzygy::migration {
 namespace {
 
-constexpr int kLaterRefusalsMax = 16;  // any further ones are reported by a later run
+constexpr std::size_t kQuestionsMax = 16;  // any further ones are reported by a later run
 
-std::optional<Error> refusal_with(const SplitOptions& options, const SplitAttempt& attempt) {
-  const Result<SplitVerdict> verdict = attempt(options);
-  if (!verdict) return verdict.error();
-  if (verdict->refusals.empty()) return std::nullopt;
-  return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED", fmt::format("{}", fmt::join(verdict->refusals, "\n")))
-      .error();
+std::optional<Stage> stage_of(const Fix& fix) {
+  if (fix.kind != Fix::Kind::kSplit || !fix.code.contains("--stage ")) return std::nullopt;
+  return fix.code.ends_with("pre_deploy") ? Stage::kPreDeploy : Stage::kPostDeploy;
 }
 
-// The recipes' question that follows once `asked` is answered, which `options` then records.
-std::optional<Error> next_question(const Error& asked, SplitOptions& options, const SplitAttempt& attempt) {
-  for (const Stage stage : {Stage::kPostDeploy, Stage::kPreDeploy}) {
-    options.answers[line_of(asked)].stage = stage;
-    auto next = refusal_with(options, attempt);
-    for (int flags = 0; flags < kLaterRefusalsMax && next && assume_flag(*next, options); ++flags)
-      next = refusal_with(options, attempt);
-    if (!next) break;
-    if (next->reason == asked.reason && !options.answers.contains(line_of(*next))) return next;
-  }
-  return std::nullopt;
+bool asks_for_stage(const Diagnostic& question) {
+  return std::ranges::any_of(question.fixes, [](const Fix& fix) { return stage_of(fix).has_value(); });
 }
 
-// The other questions that --stage without a line would answer, and how to answer them one by one.
-std::string further_questions(const Error& first, SplitOptions options, const SplitAttempt& attempt) {
-  std::string text;
-  auto next = next_question(first, options, attempt);
-  for (int listed = 0; next && listed < kLaterRefusalsMax; ++listed) {
-    text += "\nAlso: " + next->message;
-    next = next_question(*next, options, attempt);
-  }
-  if (text.empty()) return text;
-  return fmt::format(
-      "{}{}\nWithout a line number, --stage answers all of these. To answer one, pass for example --stage {}=STAGE",
-      text, next ? "\nAlso: further statements" : "", line_of(first));
+bool is_question(const Error& refusal) {
+  return refusal.reason.ends_with("_NEEDED") || refusal.metadata.contains("flag");
 }
 
-// What follows a refusal, a paragraph each.
-std::string refusals_after(Error refusal, SplitOptions options, const SplitAttempt& attempt, int budget) {
-  std::string text;
-  for (; budget > 0 && assume_flag(refusal, options); --budget) {
-    auto next = refusal_with(options, attempt);
-    if (!next) return text;
-    // It may object to the value that was assumed.
-    const bool about_value = refusal.reason == "SPLIT_DEFAULT_NEEDED" && next->reason == "SPLIT_REFUSED" &&
-                             metadata_of(*next, "line") == metadata_of(refusal, "line");
-    if (about_value) return text;
-    text += "\nAfter that: " + next->message;
-    refusal = std::move(*next);
+// Removes the stages that lead nowhere, unless all do, and records the first that remains in `options`.
+bool assume_stage(Diagnostic& question, SplitOptions& options, const SplitAttempt& attempt) {
+  const std::size_t line = question.place.value_or(Place{}).line;
+  const auto leads_nowhere = [&](const Fix& fix) {
+    const auto stage = stage_of(fix);
+    if (!stage) return false;
+    SplitOptions trial = options;
+    trial.answers[line].stage = *stage;
+    const auto next = attempt(trial);
+    const auto breaks_here = [&](const Diagnostic& one) { return one.question.empty() && one.place == question.place; };
+    if (next) return std::ranges::any_of(next->refusals, breaks_here);
+    if (line_of(next.error()) != line) return false;
+    return !is_question(next.error()) || diagnostic_of(next.error()).problem == question.problem;
+  };
+  Diagnostic pruned = question;
+  std::erase_if(pruned.fixes, leads_nowhere);
+  if (!asks_for_stage(pruned)) return false;
+  question = std::move(pruned);
+  for (const Fix& fix : question.fixes) {
+    if (const auto stage = stage_of(fix)) return options.answers.try_emplace(line, LineAnswer{.stage = *stage}).second;
   }
-  if (refusal.reason != "SPLIT_STAGE_NEEDED" || options.unclear) return text;
-  text += further_questions(refusal, options, attempt);
-  std::vector<std::pair<Stage, std::string>> outcomes;
-  for (const Stage stage : {Stage::kPreDeploy, Stage::kPostDeploy}) {
-    options.unclear = stage;
-    const auto next = refusal_with(options, attempt);
-    // The same question again means that it does not offer this answer.
-    const bool repeats = next && next->reason == refusal.reason && next->metadata == refusal.metadata;
-    if (next && !repeats) outcomes.emplace_back(stage, next->message + refusals_after(*next, options, attempt, budget));
+  return false;
+}
+
+// Without a line, --stage would answer the other questions too.
+void name_line(Diagnostic& question) {
+  for (Fix& fix : question.fixes) {
+    if (stage_of(fix) && question.place && !fix.code.contains('='))
+      fix.code.insert(fix.code.rfind(' ') + 1, std::to_string(question.place->line) + "=");
   }
-  if (outcomes.size() == 2 && outcomes.front().second == outcomes.back().second)
-    return text + "\nWith either stage: " + outcomes.front().second;
-  for (const auto& [stage, outcome] : outcomes) text += fmt::format("\nWith {}: {}", to_string(stage), outcome);
-  return text;
 }
 
 }  // namespace
@@ -91,9 +72,32 @@ std::size_t line_of(const Error& refusal) {
   return line.empty() ? 0 : std::stoul(line);
 }
 
-Error with_later_refusals(Error first, SplitOptions options, const SplitAttempt& attempt) {
-  first.message += refusals_after(first, std::move(options), attempt, kLaterRefusalsMax);
-  return first;
+std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions options, const SplitAttempt& attempt) {
+  const bool has_stage = options.unclear || !options.answers.empty();
+  std::vector<Diagnostic> questions;
+  bool is_conditional = false;  // on a stage that was assumed
+  for (Error refusal = first; questions.size() < kQuestionsMax;) {
+    Diagnostic& question = questions.emplace_back(diagnostic_of(refusal));
+    const bool takes_flag = assume_flag(refusal, options);
+    const bool takes_stage = asks_for_stage(question) && assume_stage(question, options, attempt);
+    if (!takes_flag && !takes_stage) break;
+    is_conditional = is_conditional || takes_stage;
+    const auto next = attempt(options);
+    if (next) {
+      std::ranges::copy_if(next->refusals, std::back_inserter(questions), [&](const Diagnostic& one) {
+        return !is_conditional ||
+               (!one.question.empty() && !options.answers.contains(one.place.value_or(Place{}).line));
+      });
+      break;
+    }
+    // A refusal of the same statement may be about the value that was assumed.
+    const bool is_about_value = refusal.reason == "SPLIT_DEFAULT_NEEDED" && line_of(next.error()) == line_of(refusal);
+    if (!is_question(next.error()) && (is_conditional || is_about_value)) break;
+    if (next.error().message == refusal.message) break;
+    refusal = next.error();
+  }
+  if (has_stage || std::ranges::count_if(questions, asks_for_stage) > 1) std::ranges::for_each(questions, name_line);
+  return questions;
 }
 
 }  // namespace syzygy::migration

@@ -1,4 +1,4 @@
-// refusals.h - completes a refusal that asks for a flag with the refusals that would follow it. Pure.
+// refusals.h - finds the questions that would follow a refusal, so that one command can answer them all. Pure.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,8 @@ bool assume_flag(const Error& refusal, SplitOptions& options);
 // The line of the statement that a recipe's refusal is about; 0 if there is none.
 std::size_t line_of(const Error& refusal);
 
-// `first` is the refusal for `options`. The result keeps its reason and metadata.
-Error with_later_refusals(Error first, SplitOptions options, const SplitAttempt& attempt);
+// `first` is the refusal for `options`, and the first element of the result. No answer is offered that leads straight
+// to another refusal of the same statement.
+std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions options, const SplitAttempt& attempt);
 
 }  // namespace syzygy::migration

@@ -91,8 +91,9 @@ class IndexPairs {
 
 template <class Kind>
 bool any_statement_does(std::span<const Restated> statements) {
-  return std::ranges::any_of(
-      statements, [](const Restated& one) { return std::ranges::any_of(one.analysis.actions, &Action::is<Kind>); });
+  return std::ranges::any_of(statements, [](const Restated& one) {
+    return !one.piece && std::ranges::any_of(one.analysis.actions, &Action::is<Kind>);
+  });
 }
 
 }  // namespace

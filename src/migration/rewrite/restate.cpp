@@ -1,6 +1,7 @@
 #include "migration/rewrite/restate.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -8,12 +9,13 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/disabled_triggers.h"
 #include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/existence_guards.h"
 #include "migration/rewrite/no_ops.h"
 #include "migration/rewrite/postponed_renames.h"
+#include "migration/rewrite/recreated_indexes.h"
 #include "migration/rewrite/replaced_indexes.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
-#include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
@@ -30,59 +32,6 @@ std::vector<const Action*> actions_where(const Restatement& statements, const Ma
     }
   }
   return found;
-}
-
-// --- Drizzle adds a foreign key in a block that ignores an existing one
-
-bool unwrap_constraints(const SplitDraft& draft, Restatement& statements) {
-  bool changed = false;
-  for (Restated& one : statements) {
-    const Action& action = one.analysis.actions.front();
-    if (!one.analysis.is_block || !action.is<op::AddConstraint>() || action.part.empty()) continue;
-    if (draft.schema.table(action.object) == nullptr || draft.schema.constraint(action.object, action.part) != nullptr)
-      continue;
-    const auto block =
-        match_do_block(one.statement.text, "BEGIN {add}; EXCEPTION WHEN duplicate_object THEN NULL; END");
-    if (!block) continue;
-    change_text(draft, one, block->at("add"));
-    changed = true;
-  }
-  return changed;
-}
-
-// --- After ADD COLUMN IF NOT EXISTS, the column may be an old one, whose values a fill must not replace
-
-// Without the condition, such a column stops the migration, and the UPDATE is known to fill a new one.
-bool require_new_columns(const SplitDraft& draft, Restatement& statements) {
-  const auto is_conditional = [](const Action& action) { return action.is<op::AddColumn>() && action.if_exists; };
-  if (actions_where(statements, is_conditional).empty()) return false;
-  Schema schema = draft.schema;
-  schema.begin_migration();
-  bool changed = false;
-  for (auto one = statements.begin(); one != statements.end(); ++one) {
-    schema.apply(one->analysis);
-    const auto is_filled = [&](const Action& added) {
-      return std::any_of(one + 1, statements.end(), [&](const Restated& later) {
-        const Action& update = later.analysis.actions.front();
-        return update.is<op::Update>() && same_object(update.object, added.object) &&
-               names_any(update, {&added.part, 1});
-      });
-    };
-    std::string text = one->statement.text;
-    for (std::size_t i = one->analysis.actions.size(); i-- > 0 && !one->analysis.is_block;) {
-      const Action& added = one->analysis.actions[i];
-      if (!added.is<op::AddColumn>() || schema.use_of(added.object) != Use::kInUse) continue;
-      if (schema.use_of_column(added.object, added.part) != Use::kPerhapsNew || !is_filled(added)) continue;
-      const auto [begin, size] = extent_of(*one, added);
-      auto parts = match_sql(text.substr(begin, size), "ADD COLUMN IF NOT EXISTS {column}");
-      if (!parts) parts = match_sql(text.substr(begin, size), "ADD IF NOT EXISTS {column}");
-      if (parts) text.replace(begin, size, "ADD COLUMN " + parts->at("column"));
-    }
-    if (text == one->statement.text) continue;
-    change_text(draft, *one, text);
-    changed = true;
-  }
-  return changed;
 }
 
 // --- Prisma drops the keys of a column whose type it changes, and adds them again. They can follow the column
@@ -121,7 +70,7 @@ std::set<const Action*> needless_key_changes(const SplitDraft& draft, const Rest
   return needless;
 }
 
-bool keep_keys(const SplitDraft& draft, Restatement& statements) {
+Result<bool> keep_keys(const SplitDraft& draft, Restatement& statements) {
   const std::set<const Action*> needless = needless_key_changes(draft, statements);
   if (needless.empty()) return false;
   Restatement kept;
@@ -140,6 +89,37 @@ bool keep_keys(const SplitDraft& draft, Restatement& statements) {
   }
   statements = std::move(kept);
   return true;
+}
+
+// A recipe for several statements. It returns whether it has changed any.
+struct Pattern {
+  Result<bool> (*apply)(const SplitDraft&, Restatement&);
+  bool removes = false;         // the statements of a down migration could not be matched with what is left
+  bool is_last_resort = false;  // only for a migration that is refused as it is written
+};
+
+Result<bool> postpone_bridged_renames(const SplitDraft& draft, Restatement& statements) {
+  return draft.options.bridge_renames && postpone_renames(draft, statements);
+}
+
+// In the order in which they apply.
+constexpr std::array kPatterns{
+    Pattern{.apply = unwrap_constraints},
+    Pattern{.apply = require_new_columns},
+    Pattern{.apply = require_new_tables},
+    Pattern{.apply = require_absent_functions, .removes = true, .is_last_resort = true},
+    Pattern{.apply = keep_renamed_indexes, .removes = true},
+    Pattern{.apply = postpone_bridged_renames},
+    Pattern{.apply = keep_keys, .removes = true},
+    Pattern{.apply = restate_enum_replacements, .removes = true},
+    Pattern{.apply = swap_recreated_indexes, .removes = true, .is_last_resort = true},
+};
+
+// A new statement is read by itself, in the migration's own schema.
+bool changes_names(const SplitDraft& draft, const Action& action) {
+  if (!sets(action, "search_path")) return is_temporary(action);
+  return action.get<op::Set>().search_path !=
+         std::vector{draft.migration.schema.empty() ? "public" : draft.migration.schema};
 }
 
 void replace_statements(Half& half, Restatement statements) {
@@ -196,20 +176,15 @@ Result<void> restate(SplitDraft& draft) {
   Restatement statements;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i)
     statements.push_back({draft.up.statements[i], draft.up.analyses[i], draft.up.chunks.statements[i], std::nullopt});
-  // A new statement is read by itself, with the default search_path.
-  const auto changes_names = [](const Action& action) { return sets(action, "search_path") || is_temporary(action); };
-  if (!actions_where(statements, changes_names).empty()) return {};
+  if (!actions_where(statements, [&](const Action& action) { return changes_names(draft, action); }).empty()) return {};
 
-  // The statements of a down migration could not be matched with what is left.
   const bool may_remove = !has_down_statements(draft.migration);
   draft.omits_no_ops = draft.was_refused && may_remove && remove_no_ops(draft, statements);
-  bool changed = unwrap_constraints(draft, statements) || draft.omits_no_ops;
-  changed = require_new_columns(draft, statements) || changed;
-  if (draft.options.bridge_renames) changed = postpone_renames(draft, statements) || changed;
-  if (may_remove) {
-    changed = keep_keys(draft, statements) || changed;
-    const auto replaced = SYZYGY_TRY(restate_enum_replacements(draft, statements));
-    changed = changed || replaced;
+  bool changed = draft.omits_no_ops;
+  for (const Pattern& pattern : kPatterns) {
+    if ((pattern.removes && !may_remove) || (pattern.is_last_resort && !draft.was_refused)) continue;
+    const bool applied = SYZYGY_TRY(pattern.apply(draft, statements));
+    changed = changed || applied;
   }
   if (may_remove && draft.was_refused) {
     changed = take_trigger_toggles(draft, statements) || changed;

@@ -42,8 +42,8 @@ std::vector<const Action*> in_execution_order(const Analysis& analysis) {
 Replacement keep_conditional(const Context& context, const Action& action) {
   const std::string unknown = "no earlier migration creates " + describe(action.object) + ", which it alters IF EXISTS";
   if (action.is<op::Rename>() && !action.is<op::RenameConstraint>()) {
-    return context.refuse("SPLIT_REFUSED",
-                          unknown + ", so the rename cannot be bridged. Pass --database, or remove IF EXISTS");
+    return context.refuse(unknown + ", so the rename cannot be bridged",
+                          {edit_fix("remove IF EXISTS"), database_fix()});
   }
   context.note(unknown + ", so the statement is not rewritten");
   return std::nullopt;
@@ -123,7 +123,7 @@ Result<Piece> whole_statement(const Context& context, const ClassifiedStatement&
                                                                                             : Piece::Staging::kNeutral;
   }
   if (verdict == Verdict::kAmbiguous) {
-    if (!context.unclear) return context.ask_for_stage(context.statement, classified.whole.why);
+    if (!context.unclear) return context.ask_for_stage(classified.whole.why);
     same.stage = *context.unclear;
   } else if (verdict == Verdict::kPostDeploy) {
     // A unique key that needs no rewriting, or has no recipe, obeys the author like any other.
@@ -165,9 +165,9 @@ Result<Pieces> Rewriter::pieces_of(std::size_t statement, const ClassifiedStatem
   SYZYGY_TRY(recipes::check_moved(context));
   const bool is_rewritten = std::ranges::any_of(commands, [](const Command& one) { return one.pieces.has_value(); });
   if (is_rewritten && context.statement.contains(kGeneratedTag)) {
-    return context.refuse("SPLIT_REFUSED",
-                          "contains " + std::string(kGeneratedTag) +
-                              ", which split uses to quote the SQL that it writes. Use another name or tag");
+    return context.refuse(
+        "contains " + std::string(kGeneratedTag) + ", which split uses to quote the SQL that it writes",
+        {edit_fix("use another name or tag")});
   }
   if (is_rewritten || spans_stages(context, classified)) return take_apart(context, classified, std::move(commands));
   Piece same = SYZYGY_TRY(whole_statement(context, classified));

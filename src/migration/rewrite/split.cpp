@@ -97,11 +97,11 @@ class Splitter {
   }
 
   [[nodiscard]] std::unexpected<Error> ask_about_early_cleanup(std::size_t statement) const {
-    return draft_.refuse(statement, "SPLIT_STAGE_NEEDED",
-                         "\"" + draft_.excerpt_of(statement) +
-                             "\" replaces NULLs, but the migration's other statements keep it from running in both "
-                             "stages. If new code can read NULL until the deployment has finished, pass --stage "
-                             "post_deploy; otherwise replace them in an earlier migration too");
+    return draft_.refuse(
+        statement, "SPLIT_STAGE_NEEDED",
+        "this statement replaces NULLs, but the migration's other statements keep it from running in both stages",
+        {stage_fix("if new code can read NULL until the deployment has finished", Stage::kPostDeploy),
+         edit_fix("replace them in an earlier migration too")});
   }
 
   // Neither stage would help such a statement.
@@ -109,9 +109,9 @@ class Splitter {
     for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) {
       if (!draft_.up.analyses[i].actions.front().is<op::Unknown>()) continue;
       if (const auto hidden = hidden_character(draft_.options.dialect, draft_.up.statements[i].text)) {
-        return draft_.refuse(
-            i, "SQL_HIDDEN_CHARACTER",
-            "this statement has " + hidden->name + " outside a string or comment; replace it with " + hidden->instead);
+        return draft_.refuse(i, "SQL_HIDDEN_CHARACTER",
+                             "this statement has " + hidden->name + " outside a string or comment",
+                             {edit_fix("replace it with " + hidden->instead)});
       }
     }
     return {};
@@ -121,9 +121,10 @@ class Splitter {
     draft_.up = SYZYGY_TRY(read_half(draft_.options.dialect, draft_.migration.up));
     if (draft_.up.first == draft_.up.last) return nothing("it has no statements");
     if (draft_.up.last - draft_.up.first > kSplitStatementsMax) {
-      return draft_.refuse(draft_.up.first, "SPLIT_NOT_UNDERSTOOD",
-                           "the file has more than " + std::to_string(kSplitStatementsMax) +
-                               " statements, the limit for split; move the data statements to a separate migration");
+      return draft_.refuse(
+          draft_.up.first, "SPLIT_NOT_UNDERSTOOD",
+          "the file has more than " + std::to_string(kSplitStatementsMax) + " statements, the limit for split",
+          {edit_fix("move the data statements to a separate migration")});
     }
     SYZYGY_TRY(check_characters());
     if (draft_.migration.up.stage && draft_.migration.up.text.contains(kGeneratedTag))
@@ -258,13 +259,13 @@ class Splitter {
       for (const Piece& piece : pieces) {
         if (piece.neutral()) continue;
         if (!piece.text.empty() || (stage && *stage != piece.stage)) {
-          return draft_.refuse(
-              i, "SPLIT_REFUSED",
-              "\"" + draft_.excerpt_of(i) + "\" " +
-                  (piece.text.empty() ? "belongs to a different stage than the statement at " + draft_.place(settled)
-                                      : "needs rewriting") +
-                  ", but a file that runs outside a transaction cannot be split, because its BEGIN, COMMIT and PRAGMA "
-                  "statements apply to all of it. Recipe: move this statement to a separate migration");
+          return draft_.refuse(i, "SPLIT_REFUSED",
+                               "this statement " +
+                                   (piece.text.empty() ? "belongs to a different stage than " + draft_.line(settled)
+                                                       : "needs rewriting") +
+                                   ", but a file that runs outside a transaction cannot be split, because its BEGIN, "
+                                   "COMMIT and PRAGMA statements apply to all of it",
+                               {edit_fix("move this statement to a separate migration")});
         }
         if (!stage) settled = i;
         stage = piece.stage;
@@ -295,21 +296,18 @@ class Splitter {
         if (classification.verdict == Verdict::kNeutral) continue;
         const std::optional<Stage> answer = draft_.answer_for(i);
         if (classification.verdict == Verdict::kAmbiguous && !answer) {
-          return draft_.refuse(
-              i, "SPLIT_STAGE_NEEDED",
-              "the rebuild " + classification.why + ". Pass --stage pre_deploy or --stage post_deploy");
+          return draft_.refuse(i, "SPLIT_STAGE_NEEDED", "the rebuild " + classification.why, either_stage());
         }
         const Stage its = classification.verdict == Verdict::kAmbiguous    ? answer.value_or(Stage::kPreDeploy)
                           : classification.verdict == Verdict::kPostDeploy ? Stage::kPostDeploy
                                                                            : Stage::kPreDeploy;
         if (stage && *stage != its) {
-          return draft_.refuse(
-              i, "SPLIT_REFUSED",
-              "the rebuild belongs to both stages: it " + settled + " (" + std::string(to_string(*stage)) + ") and " +
-                  classification.why + " (" + std::string(to_string(its)) +
-                  "). Recipe: rebuild twice, in two migrations: before the deployment make only the changes that are "
-                  "compatible with old code (new columns that are nullable or have a DEFAULT, dropping NOT NULL), and "
-                  "afterwards the rest. Adding a column needs no rebuild (ALTER TABLE ADD COLUMN)");
+          return draft_.refuse(i, "SPLIT_REFUSED",
+                               "the rebuild belongs to both stages: it " + settled + " (" +
+                                   std::string(to_string(*stage)) + ") and " + classification.why + " (" +
+                                   std::string(to_string(its)) + ")",
+                               {edit_fix("rebuild twice, in two migrations: first with the changes that old code "
+                                         "tolerates, then with the rest. ADD COLUMN needs no rebuild")});
         }
         if (!stage) settled = classification.why;
         stage = its;
@@ -513,14 +511,21 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
   SYZYGY_TRY(check_reverses(migration, options));
   if (const char* why = why_indivisible(migration)) return SplitResult{.parts = {}, .why_not = why, .notes = {}};
   auto split = split_statements_of(migration, before, options);
+  if (!split && options.writes_steps && split.error().metadata.contains("implied_by_steps")) {
+    SplitOptions bridging = options;
+    bridging.bridge_renames = true;
+    return split_migration(migration, before, bridging);
+  }
   if (split) {
     split->answer = authors_stage(migration, options);
     if (!split->answer && !options.answers.empty()) split->answer = options.answers.begin()->second.stage;
     for (SplitPart& part : split->parts) part.answered = names_stage(options, part.stage);
   } else if (is_refused_for_its_down(split.error(), migration, before, options)) {
-    split.error().message +=
-        "\nSplit has a recipe for this migration, but cannot divide its down migration among the resulting files. To "
-        "use the recipe, remove the down migration, rerun this command, and then write one for each file";
+    Diagnostic refusal = diagnostic_of(split.error());
+    refusal.fixes.insert(refusal.fixes.begin(),
+                         edit_fix("split has a recipe, but cannot divide the down migration; remove that, split again, "
+                                  "and write one for each file"));
+    return std::unexpected(error_with(split.error().reason, refusal, split.error().metadata));
   }
   return split;
 }

@@ -17,6 +17,7 @@
 #include "migration/rewrite/fill_answers.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/schema/schema.h"
+#include "migration/source/orm.h"
 #include "migration/source/source.h"
 #include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
@@ -44,7 +45,7 @@ struct Reverse {
 struct SplitOptions {
   Dialect dialect = Dialect::kPostgres;
   bool organize = false;        // only sort the statements by stage; rewrite none
-  bool bridge_renames = false;  // both names work until post-deploy; otherwise a rename is refused
+  bool bridge_renames = false;  // both names work until post-deploy; implied for most columns if `writes_steps`
   bool allow_triggers = false;  // a backfill may fire the table's known UPDATE triggers, if it cannot skip them
   bool drop_defaults = false;   // the code holds the defaults of new NOT NULL columns: drop them afterwards
   // The stage for ambiguous statements (a backfill, UNIQUE, a DO block). Defaults to the file's own marker.
@@ -66,6 +67,7 @@ struct SplitOptions {
   std::vector<Reverse> reverses = {};
   std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
   FillAnswers fills = {};
+  Orm orm = Orm::kUnknown;  // see orm_of()
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
@@ -73,6 +75,12 @@ struct SplitOptions {
     return answer != answers.end() && answer->second.places ? answer->second.stage : unclear;
   }
 };
+
+// The value of --default. `column` may be empty.
+inline std::string default_assignment(const std::string& column, std::string_view expression) {
+  const bool is_plain = column.find_first_of(" '\"()=") == std::string::npos;
+  return (column.empty() ? "" : is_plain ? column + "=" : "\"" + column + "\"=") + std::string(expression);
+}
 
 // One output file: a transaction, or statements that run outside one.
 struct SplitPart {
@@ -105,8 +113,8 @@ struct SplitResult {
 };
 
 // `before`: the schema as replay_with_attachments() of the migrations before this one leaves it. Errors
-// (kFailedPrecondition, metadata "file", "line"): reasons SPLIT_DEFAULT_NEEDED (metadata "table", "column"),
-// SPLIT_FILL_NEEDED (the same), SPLIT_STAGE_NEEDED, SPLIT_REFUSED (the message holds the recipe; metadata "flag" if one
+// (made by error_with()): reasons SPLIT_DEFAULT_NEEDED (metadata "table", "column"),
+// SPLIT_FILL_NEEDED (the same), SPLIT_STAGE_NEEDED, SPLIT_REFUSED (metadata "flag" if one
 // overcomes it), SPLIT_ORDER, SPLIT_NOT_UNDERSTOOD, SPLIT_DOWN.
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options);
 

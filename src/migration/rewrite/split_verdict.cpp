@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "migration/rewrite/refusal.h"
+#include "migration/rules/fixes.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/step_origins.h"
 
@@ -47,20 +49,18 @@ bool is_settled(const Objection& objection, std::size_t line, const SplitOptions
 
 // `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
 // needed for another. `flag` precedes a stage that answers only this one.
-std::string fix_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
-                             const std::string& flag) {
-  const std::string stage(to_string(objection.stage));
-  if (answer) {
-    const std::string stays =
-        "The statement stays " + stage + ", although the given stage is " + std::string(to_string(*answer)) + ". ";
-    return (answer != objection.stage ? stays : "") + if_not(objection.alternative) + "If so, " +
-           ignore_advice(objection);
-  }
-  std::string change = objection.alternative;
-  if (objection.rule == kLateUnique.id && source.is_movable_key)
-    change = "make sure that old code writes no duplicates, and pass " + flag + "pre_deploy";
-  if (objection.rule == kRejectingTrigger.id) change = "pass " + flag + "post_deploy";
-  return if_not(change) + "If so, pass " + flag + stage;
+std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
+                                    const std::string& flag) {
+  std::optional<Fix> change = objection.alternative;
+  if (!answer && objection.rule == kLateUnique.id && source.is_movable_key)
+    change = split_fix("and old code writes no duplicates", flag + "pre_deploy");
+  if (!answer && objection.rule == kRejectingTrigger.id) change = split_fix("", flag + "post_deploy");
+  std::vector<Fix> fixes;
+  if (change) fixes.push_back(with_condition("if not", *change));
+  fixes.push_back(answer || !objection.answered_by_stage
+                      ? ignore_fix(objection, "if so")
+                      : split_fix("if so", flag + std::string(to_string(objection.stage))));
+  return fixes;
 }
 
 // It must not send its reader back to split. `by_line`: --stage without a line is taken, or would answer more.
@@ -69,21 +69,33 @@ Objection about_original(Objection objection, const Migration& original, const S
   objection.file = original.up.path;
   objection.source.reset();
   if (objection.rule == kStageAmbiguous.id) {
-    objection.fix = objection.alternative;
+    if (objection.markers.fixes.empty()) return objection;
+    objection.fixes = objection.markers.fixes;
+    objection.notes = objection.markers.notes;
     return objection;
   }
   objection.place = source.place;
-  if (objection.comes_first()) {
-    objection.fix = if_not(objection.alternative) + "If so, " + ignore_advice(objection);
-  } else if (objection.answer == ReleaseAnswer::kNeedsDecision && !objection.alternative.empty()) {
+  for (const Statement& one : statements_of(options.dialect, original.up).value_or(std::vector<Statement>{})) {
+    if (one.place == source.place)
+      objection.statement = excerpt(options.dialect, one.text, kObjectionStatementBytesMax);
+  }
+  if (objection.answer == ReleaseAnswer::kNeedsDecision) {
     std::optional<Stage> answer = options.answers.empty() ? options.unclear : std::nullopt;
     if (const auto own = options.answers.find(source.place.line); own != options.answers.end())
       answer = own->second.stage;
-    objection.fix = fix_for_question(objection, source, answer ? answer : original.up.stage,
-                                     "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
-  } else if (objection.split_has_recipe) {
-    objection.fix = "Split has no recipe for this form. If no running code is affected, " + ignore_advice(objection);
+    if (!answer) answer = original.up.stage;
+    if (objection.comes_first()) answer = objection.stage;
+    objection.fixes = fixes_for_question(objection, source, answer,
+                                         "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
+    if (answer && answer != objection.stage) {
+      objection.notes.push_back("The statement stays " + std::string(to_string(objection.stage)) +
+                                ", although the given stage is " + std::string(to_string(*answer)) + ".");
+    }
+    return objection;
   }
+  objection.fixes = {ignore_fix(objection, "if no running code is affected")};
+  if (objection.alternative) objection.fixes.insert(objection.fixes.begin(), *objection.alternative);
+  if (objection.split_has_recipe) objection.notes.emplace_back("Split has no recipe for this form.");
   return objection;
 }
 
@@ -101,8 +113,8 @@ void locate_in_original(Dialect dialect, const Migration& original, const Migrat
 
 }  // namespace
 
-std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
-                                   const SplitOptions& options, const ProjectVerdict& project) {
+std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
+                                  const SplitOptions& options, const ProjectVerdict& project) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(&migration == &original);
@@ -110,21 +122,23 @@ std::vector<std::string> losses_of(const Migration& original, const std::vector<
                               .stages = options.stages,
                               .severities = project.severities,
                               .released_with = project.released_with};
-  std::vector<std::string> losses;
+  std::vector<Diagnostic> losses;
   for (const Objection& objection : judge_release(directory, pending, judged).objections) {
-    if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(describe(objection));
+    if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(diagnostic_of(objection));
   }
   return losses;
 }
 
-Error with_unsplit_stages(Error refusal, const Migration& original, const std::vector<Migration>& directory,
+void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
                           const SplitOptions& options) {
-  if (refusal.reason != "SPLIT_ORDER" && refusal.reason != "TRANSACTION_CONTROL") return refusal;
-  const std::string consequences =
-      consequences_of_markers(directory, static_cast<std::size_t>(&original - directory.data()),
-                              {.dialect = options.dialect, .stages = options.stages});
-  if (!consequences.empty()) refusal.message += "\nIf the file stays unsplit:" + consequences;
-  return refusal;
+  if (std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) == 0) return;
+  if (!original.up.stage) {
+    MarkerAdvice markers = markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
+                                       {.dialect = options.dialect, .stages = options.stages});
+    for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
+    diagnostic.notes = std::move(markers.notes);
+  }
+  if (diagnostic.fixes.empty()) diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
 }
 
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
@@ -152,14 +166,14 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
   for (const Objection& objection : objections) {
     const bool is_authors = (options.organize || objection.staged_by_author) && !objection.comes_first();
     if (is_authors || !objection.stops_split) {
-      verdict.notes.push_back(describe(objection));
+      verdict.notes.push_back(diagnostic_of(objection));
       continue;
     }
     Objection refusal = about_original(objection, original, origins.of(objection), options, by_line);
     // The comment that answers it has an effect only above the right statement.
     if (objection.comes_first() && origins.is_unknown(objection))
       locate_in_original(options.dialect, original, directory[objection.migration], objection.place, refusal);
-    verdict.refusals.push_back(describe(refusal));
+    verdict.refusals.push_back(diagnostic_of(refusal));
     verdict.only_asks = verdict.only_asks && objection.answered_by_stage;
   }
   return verdict;

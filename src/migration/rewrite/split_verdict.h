@@ -15,8 +15,8 @@
 namespace syzygy::migration {
 
 struct SplitVerdict {
-  std::vector<std::string> refusals;       // whole messages, about the original file
-  std::vector<std::string> notes;          // what `check` will still object to
+  std::vector<Diagnostic> refusals;        // about the original file
+  std::vector<Diagnostic> notes;           // what `check` will still object to
   bool only_asks = true;                   // a stage from the author would settle every refusal
   std::map<std::size_t, Stage> questions;  // of the refusals: the stage that says yes, by line of the original file
 };
@@ -27,13 +27,13 @@ struct ProjectVerdict {
   std::set<std::string> released_with = {};
 };
 
-// The messages about the data that `original`, an element of `directory`, would lose although it is split. They must be
+// The data that `original`, an element of `directory`, would lose although it is split. That must be
 // answered first, because no single file may show the loss afterwards.
-std::vector<std::string> losses_of(const Migration& original, const std::vector<Migration>& directory,
-                                   const SplitOptions& options, const ProjectVerdict& project);
+std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
+                                  const SplitOptions& options, const ProjectVerdict& project);
 
-// Adds what either stage would do to the unsplit migration, if the refusal leaves its author that way out.
-Error with_unsplit_stages(Error refusal, const Migration& original, const std::vector<Migration>& directory,
+// Replaces unsplit_fix() with the markers that would break no release.
+void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
                           const SplitOptions& options);
 
 // `directory` holds the migrations as they would be after the split, and `files` the paths of those that `original`

@@ -30,7 +30,7 @@ const Rule kChangeType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does old code work with the new type?", .instead = kUseNewColumn},
+    .ruling = {.question = "Does old code work with the new type?", .instead = kUseNewColumn, .changes_model = true},
     .when = When::kBeforeDeployment,
     .despite_stage = true,
     .triggers =

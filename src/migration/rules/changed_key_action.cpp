@@ -49,7 +49,7 @@ const Rule kChangedKeyAction{
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Do both releases work with either action?",
-               .instead = "first release code that changes the referring rows itself before it deletes",
+               .instead = "first release code that handles the referring rows itself",
                .needs_own_answer = true},
     .despite_stage = true,
     .triggers =

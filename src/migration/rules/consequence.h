@@ -35,11 +35,12 @@ struct Ruling {
       false;  // no recipe of split asks this, so the --stage that answers a recipe does not settle it
   // No stage or recipe avoids the harm, and the author has asked for the change. `split` and `migrate` only warn.
   bool only_check_stops = false;
+  bool changes_model = false;  // `instead` does
 };
 
 inline constexpr std::string_view kMoveLater = "move the statement to a post_deploy migration";
 inline constexpr std::string_view kKeepBothNames =
-    "keep the name, or add the new one in a pre_deploy migration and drop the old one in a post_deploy migration";
+    "keep the name, or add the new one now and drop the old one in a post_deploy migration";
 inline constexpr std::string_view kUseNewColumn = "add a column of the new type under a new name";
 inline constexpr std::string_view kOldCodeObeys = "Does everything that old code writes satisfy it?";
 inline constexpr std::string_view kNewCodeObeys = "Does new code work while it is still enforced?";

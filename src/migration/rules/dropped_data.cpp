@@ -57,7 +57,7 @@ const Rule kDroppedData{
     .why = "A down migration restores the table or column, but not its data.",
     .safe = R"sql(-- ORMs write a rename as a drop and an addition, which discards every value. A copy before the
 -- deployment misses old code's later writes, and one after it overwrites those of new code.
--- To rename it, write this instead, and run: syzygy split FILE --bridge-renames
+-- To rename it, write this instead, and run syzygy split:
 --   ALTER TABLE orders RENAME COLUMN note TO remark;
 -- To move it within its table, write this, and run: syzygy split FILE --reverse "note = remark"
 --   ALTER TABLE orders ADD COLUMN remark text;

@@ -44,7 +44,7 @@ const Rule kLateTypeChange{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code work with the old type?", .instead = kUseNewColumn},
+    .ruling = {.question = "Does new code work with the old type?", .instead = kUseNewColumn, .changes_model = true},
     .when = When::kAfterDeployment,
     .triggers =
         "ALTER COLUMN ... TYPE after the deployment, unless it only narrows the type within its family, without "

@@ -45,8 +45,7 @@ void check_late_unique(const Action& action, const Subject& subject, Report& rep
   }
   report.add({.message = "adds a unique key " + (key.columns.empty() ? "" : "on " + sql_names(key.columns) + " ") +
                          "to " + describe(table) +
-                         " after the deployment: until then, an upsert (ON CONFLICT) that needs it fails, and "
-                         "duplicates are accepted",
+                         " after the deployment: until then, ON CONFLICT fails and duplicates are accepted",
               .holds_after = [table](const Schema& after) { return !after.was_dropped(table); }});
 }
 
@@ -59,8 +58,7 @@ const Rule kLateUnique{
     .severity = Severity::kNote,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does new code work without the key?",
-               .instead = "make sure that old code writes no duplicates, and add the key in a migration with -- "
-                          "syzygy:stage pre_deploy",
+               .instead = "rule out duplicates from old code, and use -- syzygy:stage pre_deploy",
                .setting = AnsweringSetting::kNewConstraint,
                .needs_own_answer = true},
     .when = When::kAfterDeployment,

@@ -148,7 +148,8 @@ class File {
                     .held_on = {},
                     .has_down = migration_.down.has_value(),
                     .others_have_down = others_have_down,
-                    .assume_required = options_.assume_required};
+                    .assume_required = options_.assume_required,
+                    .orm = orm_of(migration_)};
     std::size_t begun = 0;  // statements
     Drops dropped;
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/rules/backfill_obstacle.h"
 #include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/edits.h"
@@ -35,6 +36,8 @@ std::string as_backfill(const Subject& subject) {
            "at "
            "a time, each in a separate transaction.";
   }
+  if (!backfill_obstacle(subject).empty())
+    return "Run it from a script, for one range of rows at a time, each in a separate transaction.";
   return "-- in a migration of its own, which then runs in batches\n-- syzygy:backfill\n" + statement + ";";
 }
 

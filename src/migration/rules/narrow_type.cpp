@@ -32,7 +32,8 @@ const Rule kNarrowType{
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does the new type hold everything that old code writes?",
                .instead = kUseNewColumn,
-               .only_before_deployment = true},
+               .only_before_deployment = true,
+               .changes_model = true},
     .triggers =
         "ALTER COLUMN ... TYPE to a type that does not hold every value of the old one: shorter varchar, smaller "
         "integer, fewer digits, text to anything, or any USING.",

@@ -25,7 +25,7 @@ const Rule kRenameColumn{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.instead = kKeepBothNames, .split_flags = " --bridge-renames"},
+    .ruling = {.instead = kKeepBothNames, .split_flags = "--bridge-renames", .changes_model = true},
     .sqlite = true,
     .triggers = "RENAME COLUMN on a table in use.",
     .why =

@@ -24,7 +24,7 @@ const Rule kRenameRoutineOrType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.instead = kKeepBothNames},
+    .ruling = {.instead = kKeepBothNames, .changes_model = true},
     .triggers =
         "ALTER FUNCTION, TYPE, DOMAIN or SEQUENCE ... RENAME TO, or RENAME ATTRIBUTE, unless the same transaction "
         "creates another object with the old name.",

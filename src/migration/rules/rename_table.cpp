@@ -28,7 +28,7 @@ const Rule kRenameTable{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.instead = kKeepBothNames, .split_flags = " --bridge-renames"},
+    .ruling = {.instead = kKeepBothNames, .split_flags = "--bridge-renames", .changes_model = true},
     .sqlite = true,
     .triggers = "ALTER TABLE ... RENAME TO on a table in use.",
     .why = "Neither stage is safe: old code uses only the old name, and new code only the new one.",

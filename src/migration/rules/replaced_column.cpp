@@ -5,6 +5,7 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/successors.h"
+#include "migration/rules/text_to_enum.h"
 #include "migration/schema/types.h"
 #include "migration/sql/split_output.h"
 
@@ -41,9 +42,13 @@ std::string retype_sql(const Action& drop, const Successors::Column& successor, 
 
 void report_same_name(const Action& drop, const Successors::Column& successor, const Subject& subject, Report& report) {
   const std::string retype = retype_sql(drop, successor, subject);
+  const bool needs_new_name =
+      subject.orm == Orm::kPrisma && is_text_to_enum(subject.schema, type_of_dropped(drop, subject.schema).value_or(""),
+                                                     successor.added->get<op::AddColumn>().type);
   report.add("drops " + part_of(drop) +
                  " and adds it again, so all its values will be lost, even those that new code has written by then",
-             !retype.empty() ? "replace the drop and the addition with: " + retype
+             needs_new_name    ? kEnumUnderNewName
+             : !retype.empty() ? "replace the drop and the addition with: " + retype
              : subject.dialect == Dialect::kSqlite
                  ? "keep the column, and change its definition by rebuilding the table with a copy of every column"
                  : "keep the column, and change its default or constraints with ALTER TABLE ... ALTER COLUMN");

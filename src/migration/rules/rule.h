@@ -20,6 +20,7 @@
 #include "migration/effects/effects.h"
 #include "migration/rules/consequence.h"
 #include "migration/schema/schema.h"
+#include "migration/source/orm.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/statements.h"
@@ -163,6 +164,7 @@ struct Subject {
   bool assume_required = false;     // see LintOptions
   std::vector<const Action*> enum_values = {};  // that earlier statements of the transaction have added
   bool row_security_off = false;  // set by an earlier statement of the file: hidden rows are then an error
+  Orm orm = Orm::kUnknown;
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }

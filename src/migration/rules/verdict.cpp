@@ -6,9 +6,8 @@
 #include <optional>
 #include <span>
 
-#include "base/escaping.h"
-#include "base/shell.h"
 #include "migration/rules/drops/drop_rule.h"
+#include "migration/rules/fixes.h"
 #include "migration/rules/linter.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/step_origins.h"
@@ -21,41 +20,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::string_view kIsUnaffected = "Is it certain that no running code is affected?";
-
-std::string explain_command(const Objection& objection) { return "syzygy explain " + std::string(objection.rule); }
-
-// A marker answers every question of its file, so it is offered only if the file has no other kind of objection. A file
-// that split wrote has one already.
-std::string fix_for(const Objection& objection, const StageDecision& decision, bool is_sole) {
-  if (objection.consequence == Consequence::kBlocksTable) {
-    return "Split has no recipe for this form; for the manual steps, run " + explain_command(objection) +
-           ". If the lock is acceptable, " + ignore_advice(objection);
-  }
-  if (objection.consequence == Consequence::kCannotRun) {
-    return (objection.split_has_recipe ? "Run syzygy split " + for_shell(objection.file)
-                                       : "Correct it as " + explain_command(objection) + " describes") +
-           ", or, if your server accepts it, " + ignore_advice(objection);
-  }
-  const Ruling& ruling = find_rule(objection.rule)->ruling;
-  std::string change = objection.split_has_recipe ? "run syzygy split " + for_shell(objection.file) +
-                                                        std::string(ruling.split_flags.value_or(""))
-                                                  : objection.alternative;
-  if (objection.answer == ReleaseAnswer::kBreaksRelease) {
-    change.front() = static_cast<char>(change.front() - 'a' + 'A');
-    return change + ", or, if no running code is affected, " + ignore_advice(objection);
-  }
-  const std::string confirm = decision.source == StageSource::kMarker || !objection.answered_by_stage || !is_sole
-                                  ? ignore_advice(objection)
-                                  : "add to the file: -- syzygy:stage " + std::string(to_string(decision.stage));
-  std::string for_all;
-  if (ruling.setting == AnsweringSetting::kNewConstraint)
-    for_all = " (or, for every key, set new_constraint = \"post_deploy\" under [stages] in syzygy.toml)";
-  if (ruling.setting == AnsweringSetting::kSeverity && objection.consequence != Consequence::kLosesData) {
-    for_all = " (or, if the project is never affected, set " + std::string(objection.rule) +
-              " = \"off\" under [lint.severity] in syzygy.toml)";
-  }
-  return if_not(change) + "If so, " + confirm + for_all;
-}
 
 // A pending migration, or one of its steps.
 struct Judged {
@@ -71,6 +35,8 @@ bool is_objection(const Finding& finding, const Judged& judged) {
   const Rule& rule = *finding.rule;
   const StageDecision& decision = judged.decision;
   if (finding.ignored_because) return false;
+  const Orm orm = orm_of(*judged.migration);
+  if ((&rule == &kNewEnumValue && orm == Orm::kUnknown) || (&rule == &kTextToEnum && orm != Orm::kPrisma)) return false;
   if (rule.ruling.only_before_deployment && decision.stage != Stage::kPreDeploy) return false;
   switch (rule.consequence) {
     case Consequence::kAdvice:
@@ -109,6 +75,18 @@ std::optional<StepSource> source_of(const std::optional<AuthorsStatement>& origi
   return source;
 }
 
+std::optional<Fix> alternative_to(const Finding& finding, bool is_in_step) {
+  const Rule& rule = *finding.rule;
+  const Ruling& ruling = rule.ruling;
+  if (!ruling.instead.empty()) return (ruling.changes_model ? model_fix : edit_fix)(std::string(ruling.instead), "");
+  // The safe form of a finding in a step ends with the advice to split again.
+  const std::string safe =
+      finding.safe.substr(0, is_in_step && !rule.about_meaning ? finding.safe.rfind('\n') : std::string::npos);
+  // The rule's own safe form is about other tables, and `explain` shows it.
+  if (ruling.split_flags || safe == rule.safe) return std::nullopt;
+  return safe.contains('\n') ? edit_fix("write instead", safe) : edit_fix(safe);
+}
+
 std::optional<Objection> objection_to(const Finding& finding, const Judged& judged, const VerdictOptions& options) {
   const Rule& rule = *finding.rule;
   const bool answered = is_answered(finding, judged.waiver, options.stages);
@@ -138,10 +116,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.stops_split = !ruling.only_check_stops && (rule.consequence == Consequence::kFailsRelease ||
                                                        rule.consequence == Consequence::kLosesData);
   objection.stops_migrate = stops_migrate(objection, finding, judged);
-  objection.alternative = ruling.instead.empty() && !ruling.split_flags ? finding.safe : std::string(ruling.instead);
-  // The safe form of a finding in a step ends with the advice that `source` gives.
-  if (objection.source)
-    objection.alternative.resize(std::min(objection.alternative.size(), objection.alternative.find('\n')));
+  objection.alternative = alternative_to(finding, objection.source.has_value());
   objection.stage = judged.decision.stage;
   objection.answered_in_header = answered;
   return objection;
@@ -249,6 +224,8 @@ LintOptions hazards_only(const VerdictOptions& options) {
       lint_options.severities.emplace(id, Severity::kOff);
     } else if (given != options.severities.end() && (blocks || rule->ruling.setting == AnsweringSetting::kSeverity)) {
       lint_options.severities.insert(*given);
+    } else if (rule == &kNewEnumValue || rule == &kTextToEnum) {  // `lint` has them off
+      lint_options.severities.emplace(id, Severity::kWarning);
     }
   }
   return lint_options;
@@ -285,9 +262,6 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
   return all;
 }
 
-// What a migration's objections would be in each stage.
-using ByStage = std::map<Stage, std::vector<Objection>>;
-
 // `with_unavoidable` adds the failures of a release that are the same in either stage.
 // REQUIRES: `indexes` are ascending, and pending.
 std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
@@ -301,80 +275,13 @@ std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migratio
     for (const std::size_t index : indexes) {
       std::vector<Objection>& objections = outcomes[index][stage] = std::move(judged[index].objections);
       for (Objection& one : judged[index].others) {
-        if (with_unavoidable && one.consequence == Consequence::kFailsRelease) objections.push_back(std::move(one));
+        if (with_unavoidable && one.consequence == Consequence::kFailsRelease && one.question.empty())
+          objections.push_back(std::move(one));
       }
       keep_only_losses(objections);
     }
   }
   return outcomes;
-}
-
-// Whether the objection rules out the stage in which it arises.
-bool breaks_release(const Objection& objection) { return !objection.answered_by_stage; }
-
-// A stage that breaks a release is ruled out, so its questions are left out if `only_decisive`.
-std::string consequences(const ByStage& outcomes, bool only_decisive) {
-  constexpr std::size_t kLinesMax = 20;  // for each stage
-  std::string text;
-  for (const auto& [stage, objections] : outcomes) {
-    const bool only_breaks = only_decisive && std::ranges::any_of(objections, breaks_release);
-    const std::string with = "\nWith " + std::string(to_string(stage)) + ": ";
-    std::size_t lines = 0;
-    for (const Objection& one : objections) {
-      if ((only_breaks && !breaks_release(one)) || ++lines > kLinesMax) continue;
-      text += with + sanitize_line(at(one.file, one.place) + ": " + one.problem);
-      if (!one.question.empty()) text += ". " + one.question;
-    }
-    if (lines > kLinesMax) text += with + std::to_string(lines - kLinesMax) + " more";
-  }
-  return text;
-}
-
-// Offers the stages that break no release; empty if there is none.
-std::string marker_advice(const StepId& id, const ByStage& outcomes) {
-  std::string markers;
-  std::string last;
-  bool asks = false;
-  for (const auto& [stage, objections] : outcomes) {
-    if (std::ranges::any_of(objections, breaks_release)) continue;
-    last = to_string(stage);
-    markers += (markers.empty() ? "-- syzygy:stage " : " or -- syzygy:stage ") + last;
-    asks = asks || !objections.empty();
-  }
-  if (markers.empty()) return markers;
-  return "add " + markers + " to the file, or set it in syzygy.toml ([stages.override] \"" + id.value + "\" = \"" +
-         last + "\")" + (asks ? ". That also answers yes to the stage's questions below" : "");
-}
-
-// REQUIRES: `unknown` is the question of the migration's stage decision, and `why` that decision's reason.
-Objection stage_objection(const Migration& migration, const Error& unknown, const std::string& why,
-                          const ByStage& outcomes) {
-  Objection objection;
-  objection.consequence = kStageAmbiguous.consequence;
-  objection.answer = ReleaseAnswer::kNeedsDecision;
-  objection.answered_by_stage = objection.stops_split = true;
-  objection.rule = kStageAmbiguous.id;
-  objection.id = migration.id;
-  objection.file = migration.up.path;
-  objection.place = {
-      metadata_of(unknown, "line").empty() ? migration.up.first_line : std::stoul(metadata_of(unknown, "line")), 1};
-  objection.problem = unknown.message;
-  const bool pre = !metadata_of(unknown, "pre_deploy").empty();
-  const bool post = !metadata_of(unknown, "post_deploy").empty();
-  if (!pre && !post && metadata_of(unknown, "ambiguous").empty()) return objection;  // no statement causes it
-
-  objection.problem = (pre && post ? "migration " : "the stage of migration ") + migration.id.value + " " + why;
-  const std::string markers = marker_advice(migration.id, outcomes);
-  const std::string split = "syzygy split " + for_shell(migration.up.path);
-  objection.alternative = markers.empty() ? "Neither stage suits the whole file, so divide it into several migrations"
-                                          : "Set its stage: " + markers;
-  objection.fix = markers.empty() ? "Neither stage suits the whole file, so run " + split
-                  : pre || post   ? "Run " + split + ", or " + markers
-                                  : objection.alternative;
-  if (!metadata_of(unknown, "setting").empty())
-    objection.fix += ". To decide for all such statements, set " + metadata_of(unknown, "setting") + " to a stage";
-  objection.consequences = consequences(outcomes, true);
-  return objection;
 }
 
 }  // namespace
@@ -402,48 +309,26 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
         std::ranges::adjacent_find(objections, std::not_equal_to(), &Objection::rule) == objections.end();
     const bool asks_stage = judged.decision.question && objections.empty();
     std::ranges::move(judged.others, std::back_inserter(objections));
-    for (Objection& one : objections) one.fix = fix_for(one, judged.decision, one_rule);
+    // A marker answers every question of its file. A file that split wrote has one already.
+    const bool offers_marker = one_rule && judged.decision.source != StageSource::kMarker;
+    for (Objection& one : objections) add_fixes(one, migrations[index], options, offers_marker);
+    if (asks_stage) {
+      objections
+          .insert(objections.begin(),
+                  stage_objection(migrations[index], *judged.decision.question, outcomes.at(index), options))
+          ->migration = index;
+    }
     quote_statements(options.dialect, migrations[index].up, objections);
     if (migrations[index].step > 0) quote_statements(options.dialect, original_of(migrations[index]).up, objections);
-    if (asks_stage) {
-      verdict.objections.push_back(
-          stage_objection(migrations[index], *judged.decision.question, judged.decision.why, outcomes.at(index)));
-      verdict.objections.back().migration = index;
-    }
     std::ranges::move(objections, std::back_inserter(verdict.objections));
   }
   return verdict;
 }
 
-std::string consequences_of_markers(const std::vector<Migration>& migrations, std::size_t index,
-                                    const VerdictOptions& options) {
-  if (migrations[index].up.stage) return {};
+MarkerAdvice markers_for(const std::vector<Migration>& migrations, std::size_t index, const VerdictOptions& options) {
   std::vector<bool> pending(migrations.size());
   pending[index] = true;
-  return consequences(try_stages(migrations, pending, {&index, 1}, options, true).at(index), false);
-}
-
-std::string ignore_advice(const Objection& objection) {
-  const std::optional<StepSource>& source = objection.source;
-  const std::string& names = objection.names_in_reason;
-  const std::string answer = std::string(objection.rule) + " because " + (names.empty() ? "" : names + ": ") + "REASON";
-  if (source && !source->place && source->file != objection.file)
-    return "add to " + source->file + ": -- syzygy:ignore-file " + answer;
-  return "add above the statement: -- syzygy:ignore " + answer;
-}
-
-std::string if_not(const std::string& change) { return "If not, " + change + (change.ends_with(';') ? " " : ". "); }
-
-std::string describe(const Objection& objection) {
-  if (objection.fix.empty()) return sanitize_line(objection.problem);
-  const std::string question = objection.question.empty() ? "" : objection.question + " ";
-  const std::optional<StepSource>& source = objection.source;
-  const std::string& quoted = source && source->place ? source->statement : objection.statement;
-  return sanitize_line(at(objection.shown_file(), objection.shown_place()) + ": " + objection.problem + ". " +
-                       question + objection.fix) +
-         (quoted.empty() ? "" : "\nThe statement: " + sanitize_line(quoted)) + objection.consequences +
-         (objection.is_about_drop ? "\nFor the ways to keep the values, run: syzygy explain dropped-data" : "") +
-         (source ? "\nAfter you have changed " + sanitize_line(source->file) + ", run: " + source->split_command : "");
+  return marker_advice(try_stages(migrations, pending, {&index, 1}, options, true).at(index));
 }
 
 }  // namespace syzygy::migration

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "migration/rules/diagnostic.h"
 #include "migration/rules/rule.h"
 #include "migration/source/source.h"
 #include "migration/sql/dialect.h"
@@ -38,6 +39,12 @@ struct StepSource {
   std::string split_command;  // that writes the steps again
 };
 
+// The stage markers that break no release.
+struct MarkerAdvice {
+  std::vector<Fix> fixes;
+  std::vector<std::string> notes;  // the questions that they would answer, or else what each stage breaks
+};
+
 struct Objection {
   Consequence consequence = Consequence::kFailsRelease;  // never kAdvice
   ReleaseAnswer answer = ReleaseAnswer::kBreaksRelease;  // never kShips
@@ -48,10 +55,10 @@ struct Objection {
   std::string statement;  // its beginning, on one line; empty if the objection is about the whole file
   std::string problem;    // "renames column name of table users to title: old code uses only the old name, ..."
   std::string question;   // of kNeedsDecision: "Does new code work with the old type?"
-  // What to run or write, as sentences without the last full stop. Empty if `problem` is the whole message.
-  std::string fix;
-  std::string alternative;          // the part of `fix` that changes the migration by hand; may be empty
-  std::string consequences;         // of an unknown stage: like consequences_of_markers()
+  std::vector<Fix> fixes;
+  std::vector<std::string> notes;
+  std::optional<Fix> alternative;   // the way to avoid it by hand
+  MarkerAdvice markers;             // of an unknown stage, for when `split` cannot help
   Stage stage = Stage::kPreDeploy;  // of the migration, if it has one
   bool split_has_recipe = false;
   // The author chose the migration's stage. That answers most questions, but neither a break nor a loss of data.
@@ -90,6 +97,7 @@ struct VerdictOptions {
   bool blocking = false;                            // also object to blocked tables
   std::map<std::string, Severity> severities = {};  // the project's; see AnsweringSetting::kSeverity
   std::set<std::string> released_with = {};         // the paths of the release's migrations that are not judged now
+  bool splits_branch = false;                       // `syzygy split` without arguments would prepare these migrations
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.
@@ -97,18 +105,7 @@ struct VerdictOptions {
 ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                              const VerdictOptions& options);
 
-// What a stage marker in migrations[index] would leave broken or would accept, a line each and each after a newline:
-// "With pre_deploy: 0002.sql:1:20: drops column ...". It is judged as a release of its own.
-std::string consequences_of_markers(const std::vector<Migration>& migrations, std::size_t index,
-                                    const VerdictOptions& options);
-
-// The comment that waives the objection, as a clause of its fix: "add above the statement: -- syzygy:ignore ...".
-std::string ignore_advice(const Objection& objection);
-
-// "If not, CHANGE. ", without a full stop after an SQL statement.
-std::string if_not(const std::string& change);
-
-// The whole message: place, problem, question, fix and statement.
-std::string describe(const Objection& objection);
+// For migrations[index], judged as a release of its own.
+MarkerAdvice markers_for(const std::vector<Migration>& migrations, std::size_t index, const VerdictOptions& options);
 
 }  // namespace syzygy::migration

@@ -143,6 +143,7 @@ Result<std::vector<Migration>> read_dbmate(const Listing& listing, const SourceO
 
 }  // namespace
 
-const Format kDbmate{.name = "dbmate", .recognises = recognises_dbmate, .read = read_dbmate, .order = Order::kText};
+const Format kDbmate{
+    .name = "dbmate", .recognises = recognises_dbmate, .read = read_dbmate, .order = Order::kText, .runs_late = true};
 
 }  // namespace syzygy::migration

@@ -348,6 +348,7 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
                       std::to_string(kMigrationsMax) + "; squash the old ones into one");
   }
   SYZYGY_TRY(order_and_identify(migrations, *format));
+  for (Migration& migration : migrations) migration.may_run_late = format->runs_late;
   take_steps_files(listing, options.dialect, migrations);
   return migrations;
 }

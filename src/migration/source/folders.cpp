@@ -111,11 +111,11 @@ Result<std::vector<Migration>> read_prisma(const Listing& listing, const SourceO
   std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
     return compare_as_javascript(a.script, b.script, false) < 0;
   });
-  // Since 7.4, Prisma commits each statement. Drizzle uses one transaction.
   const auto is_drizzles = [](const SourceFile& file) { return file.text.contains(kDrizzleBreakpoint); };
-  if (options.dialect == Dialect::kPostgres &&
-      (certainly_prisma(listing) || std::ranges::none_of(listing.files, is_drizzles)))
-    mark_non_atomic(migrations);
+  if (!certainly_prisma(listing) && std::ranges::any_of(listing.files, is_drizzles)) return migrations;
+  for (Migration& migration : migrations) migration.of_prisma = true;
+  // Since 7.4, Prisma commits each statement. Drizzle uses one transaction.
+  if (options.dialect == Dialect::kPostgres) mark_non_atomic(migrations);
   return migrations;
 }
 
@@ -174,13 +174,15 @@ const Format kPrisma{.name = "prisma",
                      .folders = true,
                      .order = Order::kText,
                      .shares_numbers = true,
-                     .certain = certainly_prisma};
+                     .certain = certainly_prisma,
+                     .runs_late = true};
 const Format kDiesel{.name = "diesel",
                      .recognises = recognises_diesel,
                      .read = read_diesel,
                      .folders = true,
                      .wants = [](std::string_view name) { return name.ends_with("/metadata.toml"); },
                      .order = Order::kText,
-                     .certain = certainly_diesel};
+                     .certain = certainly_diesel,
+                     .runs_late = true};
 
 }  // namespace syzygy::migration

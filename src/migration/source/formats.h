@@ -54,6 +54,7 @@ struct Format {
   bool shares_numbers = false;  // its tool identifies a migration by its whole name
   // Whether a recognised listing cannot be another tool's. nullptr: it never can.
   bool (*certain)(const Listing& listing) = nullptr;
+  bool runs_late = false;  // by default, its tool applies a migration that is merged after later ones
 };
 
 extern const Format kGolangMigrate;  // golang_migrate.cpp

@@ -84,6 +84,8 @@ struct Migration {
   // The migration's steps file, if it has one. `step` counts from 1; it is 0 if this is the original (steps.h).
   std::shared_ptr<const StepsFile> steps_file = nullptr;
   std::size_t step = 0;
+  bool may_run_late = false;  // see Format::runs_late
+  bool of_prisma = false;     // and not of Drizzle 1.0, which has the same format
 
   friend bool operator==(const Migration&, const Migration&) = default;
 };

@@ -140,6 +140,7 @@ const Format kSqlMigrate{.name = "sql-migrate",
                          .recognises = recognises_sql_migrate,
                          .read = read_sql_migrate,
                          .order = Order::kOwn,
-                         .shares_numbers = true};
+                         .shares_numbers = true,
+                         .runs_late = true};
 
 }  // namespace syzygy::migration

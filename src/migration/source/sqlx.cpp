@@ -78,7 +78,10 @@ Result<std::vector<Migration>> read_sqlx(const Listing& listing, const SourceOpt
 }  // namespace
 
 // The listing may also be golang-migrate's, with a file that it ignores.
-const Format kSqlx{
-    .name = "sqlx", .recognises = recognises_sqlx, .read = read_sqlx, .certain = [](const Listing&) { return false; }};
+const Format kSqlx{.name = "sqlx",
+                   .recognises = recognises_sqlx,
+                   .read = read_sqlx,
+                   .certain = [](const Listing&) { return false; },
+                   .runs_late = true};
 
 }  // namespace syzygy::migration

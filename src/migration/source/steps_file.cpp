@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <ranges>
 #include <utility>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/sha256.h"
 #include "base/shell.h"
 #include "base/text.h"
@@ -15,6 +17,7 @@
 #include "migration/source/steps_sections.h"
 #include "migration/source/text.h"
 #include "migration/sql/lexer.h"
+#include "migration/sql/white_space.h"
 
 namespace syzygy::migration {
 namespace {
@@ -23,6 +26,8 @@ constexpr std::string_view kStepsHeader = "-- syzygy:steps ";
 constexpr std::string_view kStepsSum = " sum ";
 constexpr std::string_view kStepsAnswers = "-- Answers:";
 constexpr std::string_view kStepsTables = "-- Tables: ";
+constexpr std::string_view kStepsDigests = "-- Digests: ";
+constexpr std::string_view kStepsStages = "-- Stages: ";
 constexpr std::string_view kTablesAfter = " after ";
 constexpr std::string_view kTablesOfDatabase = " and a database";
 constexpr std::string_view kStepMarker = "-- syzygy:step ";
@@ -66,6 +71,51 @@ std::optional<StepsBinding> binding_in(std::string_view header) {
   return StepsBinding{std::string(line.substr(0, StepsBinding::kDigits)),
                       std::string(line.substr(StepsBinding::kDigits + kTablesAfter.size(), StepsBinding::kDigits)),
                       line.ends_with(kTablesOfDatabase)};
+}
+
+std::vector<std::string> words_in_header(std::string_view header, std::string_view prefix) {
+  std::vector<std::string> words;
+  for (const auto word : std::views::split(trimmed(rest_of_line(header, prefix)), ' '))
+    words.emplace_back(word.begin(), word.end());
+  return words;
+}
+
+std::string header_digest(std::string_view text) { return sha256_hex(text).substr(0, StepsBinding::kDigits); }
+
+// Of everything below the header.
+std::string digest_of_steps(std::string_view text) {
+  return header_digest(text.substr(std::min(text.find('\n', text.find(kStepsHeader)), text.size())));
+}
+
+// The file as split wrote it, if only blanks were added since; otherwise `text`.
+std::string without_added_blanks(Dialect dialect, std::string text, const std::string& digest) {
+  if (digest_of_steps(text) == digest) return text;
+  for (const std::string& earlier : {without_trailing_blanks(dialect, text), without_any_trailing_blanks(text)}) {
+    if (digest_of_steps(earlier) == digest) return earlier;
+  }
+  return text;
+}
+
+// Without a digest, only a change of the last line break can be recognised.
+bool differs_only_in_blanks(Dialect dialect, const StepsFile& file, const std::string& digest) {
+  const std::string_view text = file.original.up.text;
+  if (!digest.empty()) return header_digest(without_trailing_blanks(dialect, text)) == digest;
+  const std::string bare(text.substr(0, text.find_last_not_of('\n') + 1));
+  return sha256_hex(bare).starts_with(file.source) || sha256_hex(bare + '\n').starts_with(file.source);
+}
+
+bool is_utf16(std::string_view bytes) { return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF"); }
+
+std::string with_new_sum(std::string text) {
+  const std::size_t sum = text.find(kStepsSum, text.find("\n" + std::string(kStepsHeader)));
+  if (sum == std::string::npos) return text;
+  const std::string digits = sum_of_steps_file(text);
+  return text.replace(sum + kStepsSum.size(), kStepsSumDigits, digits);
+}
+
+std::string with_header_line(std::string text, std::string_view prefix, const std::string& rest) {
+  text.insert(text.find("\n" + std::string(kStepsHeader)) + 1, std::string(prefix) + rest + "\n");
+  return with_new_sum(std::move(text));
 }
 
 // A marker of the file's own, and the text up to the next one.
@@ -194,7 +244,7 @@ bool may_be_steps_file(std::string_view name) {
   return name.ends_with(kStepsExtension) && !name.starts_with("._") && !name.starts_with(".#");  // macOS, Emacs
 }
 
-bool has_steps_header(std::string_view bytes) { return !rest_of_line(bytes, kStepsHeader).empty(); }
+bool has_steps_header(std::string_view bytes) { return is_utf16(bytes) || !rest_of_line(bytes, kStepsHeader).empty(); }
 
 std::string source_of_steps(std::string_view bytes) {
   const std::string_view source =
@@ -207,14 +257,23 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
   StepsFile file{path, std::move(original)};
   const std::string_view header = std::string_view(bytes).substr(0, bytes.find(kStepsHeader));
   file.answers = rest_of_line(header, kStepsAnswers);
+  file.answers.resize(file.answers.find_last_not_of(" \t") + 1);
   file.binding = binding_in(header);
-  const std::string source = source_of_steps(bytes);
-  const auto text = clean_text(bytes, path);
+  file.source = source_of_steps(bytes);
+  file.stages = words_in_header(header, kStepsStages);
+  std::vector<std::string> digests = words_in_header(header, kStepsDigests);
+  digests.resize(3);
+  const std::string& of_original = digests[0];
+  const std::string& of_statements = digests[1];
+  const std::string& of_steps = digests[2];
+  auto text = clean_text(bytes, path);
   ReadSteps steps = std::unexpected("it is not valid text");
-  if (source.empty()) {
-    steps = std::unexpected("it is damaged, or needs a newer version of syzygy");
+  if (file.source.empty()) {
+    steps = std::unexpected(is_utf16(bytes) ? "it is UTF-16, and must be saved as UTF-8"
+                                            : "it is damaged, or needs a newer version of syzygy");
   } else if (text) {
-    steps = steps_in(dialect, *text, path, source);
+    if (!of_steps.empty()) text = without_added_blanks(dialect, std::move(*text), of_steps);
+    steps = steps_in(dialect, *text, path, file.source);
     const std::string_view line = trimmed(rest_of_line(*text, kStepsHeader));
     file.edited = !line.ends_with(std::string(kStepsSum) + sum_of_steps_file(*text));
   }
@@ -223,9 +282,14 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
     return file;
   }
   file.steps = std::move(*steps);
-  if (!file.original.up.content.starts_with(source)) {
-    file.refusal = steps_refusal(file, "STEPS_OUTDATED",
-                                 file.original.up.path + ": the migration has changed since " + path + " was written");
+  const Script& up = file.original.up;
+  const bool is_current = up.content.starts_with(file.source) || differs_only_in_blanks(dialect, file, of_original);
+  file.has_same_statements = is_current || header_digest(token_text(dialect, up.text)) == of_statements;
+  if (up.cannot_run) {
+    file.refusal = up.cannot_run;
+  } else if (!is_current) {
+    file.refusal =
+        steps_refusal(file, "STEPS_OUTDATED", up.path + ": the migration has changed since " + path + " was written");
   }
   return file;
 }
@@ -261,12 +325,25 @@ std::string words_of(const GeneratedStep& step) {
 }
 
 std::string with_binding(std::string text, const StepsBinding& binding) {
-  const std::size_t header = text.find("\n" + std::string(kStepsHeader)) + 1;
-  const std::string line = std::string(kStepsTables) + binding.tables + std::string(kTablesAfter) + binding.earlier +
-                           std::string(binding.used_database ? kTablesOfDatabase : "") + "\n";
-  text.insert(header, line);
-  const std::string sum = sum_of_steps_file(text);
-  return text.replace(text.find(kStepsSum, header + line.size()) + kStepsSum.size(), kStepsSumDigits, sum);
+  return with_header_line(std::move(text), kStepsTables,
+                          binding.tables + std::string(kTablesAfter) + binding.earlier +
+                              std::string(binding.used_database ? kTablesOfDatabase : ""));
+}
+
+std::string with_digests(std::string text, Dialect dialect, const Migration& original,
+                         const std::vector<std::string>& stages) {
+  const std::string digests = header_digest(without_trailing_blanks(dialect, original.up.text)) + " " +
+                              header_digest(token_text(dialect, original.up.text)) + " " + digest_of_steps(text);
+  if (!stages.empty()) text = with_header_line(std::move(text), kStepsStages, join_text(stages, " "));
+  return with_header_line(std::move(text), kStepsDigests, digests);
+}
+
+std::string without_binding_and_digests(std::string text) {
+  for (const std::string_view prefix : {kStepsTables, kStepsDigests, kStepsStages}) {
+    const std::size_t line = text.find("\n" + std::string(prefix));
+    if (line < text.find(kStepsHeader)) text.erase(line, text.find('\n', line + 1) - line);
+  }
+  return with_new_sum(std::move(text));
 }
 
 }  // namespace syzygy::migration

@@ -1,6 +1,6 @@
 // batched_statement.h - an UPDATE or DELETE that runs one range of keys at a time (-- syzygy:backfill). Pure.
 //
-// This is what the statement's text shows. What only the database knows is checked in applier/backfill/key_choice.h.
+// This is what the statement's text shows. What depends on its table is checked in batch_key.h.
 #pragma once
 
 #include <cstddef>

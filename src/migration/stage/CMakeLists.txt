@@ -1,2 +1,2 @@
-syzygy_library(syzygy_migration_stage classifier.cpp context.cpp stage.cpp lookahead.cpp transaction.cpp unmatched.cpp)
+syzygy_library(syzygy_migration_stage classifier.cpp context.cpp stage.cpp lookahead.cpp transaction.cpp unmatched.cpp unparsed_blocks.cpp)
 target_link_libraries(syzygy_migration_stage PUBLIC syzygy_migration_effects syzygy_migration_source syzygy_migration_sql)

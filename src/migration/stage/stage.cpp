@@ -154,13 +154,14 @@ std::optional<StageDecision> declared_stage(const Migration& migration, const Sc
   }
 
   if (tool_reason) {
+    const std::string summary = "migration " + id.value + " is a tool step" +
+                                (tool_reason->empty() ? "" : " " + *tool_reason) + ", so its stage cannot be inferred";
     return unknown("it is a tool step",
                    failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS",
-                           script.path + ":1: migration " + id.value + " is a tool step" +
-                               (tool_reason->empty() ? "" : " " + *tool_reason) +
-                               ", so its stage cannot be inferred. Add -- syzygy:stage pre_deploy if the old release "
-                               "keeps working after it, and otherwise -- syzygy:stage post_deploy",
-                           {{"id", id.value}, {"file", script.path}, {"line", "1"}})
+                           script.path + ":1: " + summary +
+                               ". Add -- syzygy:stage pre_deploy if the old release keeps working after it, and "
+                               "otherwise -- syzygy:stage post_deploy",
+                           {{"id", id.value}, {"file", script.path}, {"line", "1"}, {"summary", summary}})
                        .error());
   }
   if (script.backfill) {
@@ -229,6 +230,18 @@ struct StageReading {
     return setting_for(analyses[index], classified[index]);
   }
 
+  // The question without its places and advice. It is about the first ambiguous statement, or else post-deploy one.
+  [[nodiscard]] std::string summary(const StepId& id) const {
+    const auto why = [&](const std::vector<Spoken>& side) { return classified[side.front().index].whole.why; };
+    if (sides.unclear.empty()) {
+      return "migration " + id.value + " belongs to both stages: it " + why(sides.pre) + " (pre_deploy), and " +
+             why(sides.post) + " (post_deploy)";
+    }
+    const std::size_t others = sides.unclear.size() - 1;
+    return "the stage of migration " + id.value + " cannot be inferred: it " + why(sides.unclear) +
+           (others == 0 ? "" : " (and " + std::to_string(others) + " more)");
+  }
+
   [[nodiscard]] StageDecision question(const StepId& id, const std::string& setting) const {
     const std::vector<Spoken>& pre = sides.pre;
     const std::vector<Spoken>& post = sides.post;
@@ -261,6 +274,8 @@ struct StageReading {
     if (!setting.empty()) metadata["setting"] = setting;
     const std::vector<Spoken>& first = !unclear.empty() ? unclear : post;
     metadata["line"] = std::to_string(place_of(first.front()).line);
+    metadata["column"] = std::to_string(place_of(first.front()).column);
+    metadata["summary"] = summary(id);
     return unknown(
         std::move(why),
         failure(ErrorCode::kFailedPrecondition, "STAGE_AMBIGUOUS", std::move(message), std::move(metadata)).error());

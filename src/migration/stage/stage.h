@@ -68,8 +68,8 @@ struct StageDecision {
   StageSource source = StageSource::kStatements;
   std::string why;  // for --plan and messages: "given in 0004_x.sql:1", "inferred: drops table users (0004_x.sql:3)"
   // For an unknown stage, the error to report, with the ways to set it. kFailedPrecondition; metadata "id", "file",
-  // "line" and the location of each side; reason STAGE_AMBIGUOUS, or STAGE_GROUPS_DISAGREE if two groups give the file
-  // different stages.
+  // "line", "column", "summary" and the location of each side; reason STAGE_AMBIGUOUS, or STAGE_GROUPS_DISAGREE if two
+  // groups give the file different stages.
   std::optional<Error> question = {};
 };
 

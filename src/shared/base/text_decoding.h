@@ -16,7 +16,7 @@ inline std::expected<std::string, std::string> decode_text(std::string_view byte
   if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
     return std::unexpected("is UTF-16; save it as UTF-8");
   }
-  if (bytes.contains('\0')) return std::unexpected("contains NUL bytes; save it as UTF-8 text");
+  if (bytes.contains('\0')) return std::unexpected("contains NUL bytes, as UTF-16 does; save it as UTF-8 text");
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
   std::string text;
   text.reserve(bytes.size());

@@ -10,6 +10,7 @@
 #include "base/shell.h"
 #include "capture/source_binding.h"
 #include "migration/rules/drops/drop_rule.h"
+#include "migration/rules/fixes.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/verdict.h"
@@ -41,10 +42,10 @@ void add_name_conflicts(const migration::Listing& listing, const std::string& ba
     const auto merged = files.merged.find(file.name);
     if (!files.added.contains(file.name) || merged == files.merged.end()) continue;
     if (migration::clean_text(merged->second, file.name) == file.text) continue;
-    const std::string path = file.path.string();
-    problems.push_back({"MERGED_CHANGED", path, "1",
-                        sanitize_line(path + ": " + base + " now has a migration with the same name; rebase on " +
-                                      base + " and renumber this one")});
+    problems.push_back({"MERGED_CHANGED",
+                        {.file = file.path.string(),
+                         .problem = base + " now has a migration with the same name",
+                         .fixes = {migration::edit_fix("rebase on " + base + " and renumber this one")}}});
   }
 }
 
@@ -108,16 +109,17 @@ std::string reason_of(const migration::Objection& objection) {
 }
 
 // The locks of a file come after the objections that will change it.
-void add_problems(const migration::ReleaseVerdict& verdict, std::vector<CheckProblem>& problems) {
+void add_problems(const migration::ReleaseVerdict& verdict, const std::vector<migration::Migration>& migrations,
+                  std::vector<CheckProblem>& problems) {
   std::set<std::string> changing;
-  for (const CheckProblem& problem : problems) changing.insert(problem.file);
+  for (const CheckProblem& problem : problems) changing.insert(problem.diagnostic.file);
   for (const migration::Objection& one : verdict.objections) {
     if (one.stops_split) changing.insert(one.file);
   }
   for (const migration::Objection& one : verdict.objections) {
     if (one.consequence == migration::Consequence::kBlocksTable && changing.contains(one.file)) continue;
-    problems.push_back({reason_of(one), one.shown_file(), std::to_string(one.shown_place().line),
-                        migration::describe(one), std::string(one.rule)});
+    problems.push_back({reason_of(one), diagnostic_of(one)});
+    name_source(problems.back().diagnostic, migrations);
   }
 }
 
@@ -129,25 +131,28 @@ std::vector<bool> pending_of(const Config& config, const std::vector<migration::
   return pending;
 }
 
-// Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
-void put_verdict_first(const Config& config, const std::vector<migration::Migration>& migrations,
-                       const BranchFiles& files, std::vector<CheckProblem>& problems) {
-  if (problems.empty() || problems.back().reason != "STAGE_AMBIGUOUS") return;
-  const migration::ReleaseVerdict verdict =
-      project_verdict(migrations, pending_of(config, migrations, files), verdict_options(config));
-  if (std::ranges::none_of(verdict.objections, &migration::Objection::stops_split)) return;
-  problems.pop_back();
-  add_problems(verdict, problems);
+migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector<migration::Migration>& migrations,
+                                         const BranchFiles& files, const CheckOptions& args) {
+  migration::VerdictOptions options = verdict_options(config);
+  options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
+  return project_verdict(migrations, pending_of(config, migrations, files), options);
 }
 
-// Whether the objection says all that the finding would. That of a lock or an invalid statement lacks the safe form.
+// Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
+void put_verdict_first(const migration::ReleaseVerdict& verdict, const std::vector<migration::Migration>& migrations,
+                       CheckReport& report) {
+  if (std::ranges::none_of(verdict.objections, &migration::Objection::stops_split)) return;
+  report.problems.pop_back();
+  add_problems(verdict, migrations, report.problems);
+  report.is_judged = true;
+}
+
+// Whether the finding would only add a second fix to the objection's.
 bool repeats(const migration::Finding& finding, const migration::Objection& objection) {
-  if (finding.file != objection.file || objection.consequence == migration::Consequence::kBlocksTable ||
-      objection.consequence == migration::Consequence::kCannotRun) {
-    return false;
-  }
+  if (finding.file != objection.file) return false;
   // The advice of any other finding would complete the loss.
-  return objection.comes_first() || (finding.rule->id == objection.rule && finding.place.line == objection.place.line);
+  return objection.comes_first() || (objection.split_has_recipe && migration::blocks_table(finding)) ||
+         (finding.rule->id == objection.rule && finding.place.line == objection.place.line);
 }
 
 // What is left for a reader besides the problems.
@@ -168,13 +173,18 @@ void lint_branch(const std::vector<migration::Migration>& migrations, const std:
   });
 }
 
-// Judges and lints the branch's migrations. A finding that is also an objection is reported once, as a problem.
+// Reports the verdict, and lints the branch's migrations. A finding that is also an objection is reported once, as a
+// problem.
 void judge_branch(const Config& config, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
-                  const std::string& format, const migration::LintOptions& options, CheckReport& report) {
-  const std::vector<bool> pending = pending_of(config, migrations, files);
-  const migration::ReleaseVerdict verdict = project_verdict(migrations, pending, verdict_options(config));
-  add_problems(verdict, report.problems);
-  lint_branch(migrations, pending, format, options, report);
+                  const migration::ReleaseVerdict& verdict, const std::string& format,
+                  const migration::LintOptions& options, CheckReport& report) {
+  add_problems(verdict, migrations, report.problems);
+  report.is_judged = true;
+  lint_branch(migrations, pending_of(config, migrations, files), format, options, report);
+  std::erase_if(report.lint.findings, [&](const migration::Finding& one) {
+    return config.keep_dropped.count() > 0 && one.rule == &migration::kDroppedData &&
+           one.severity == migration::Severity::kNote;
+  });
   for (const migration::Objection& one : verdict.objections)
     std::erase_if(report.lint.findings, [&](const migration::Finding& finding) { return repeats(finding, one); });
 }
@@ -246,8 +256,9 @@ std::size_t strict_failures(const CheckReport& report) {
   return report.strict ? static_cast<std::size_t>(std::ranges::count_if(report.lint.findings, fails_strictly)) : 0;
 }
 
-bool is_about_old_deletes(const migration::Finding& finding) {
-  return finding.rule == &migration::kNewKeyBlocksDeletes && finding.severity == migration::Severity::kNote;
+bool is_caveat(const migration::Finding& finding) {
+  return (finding.rule == &migration::kNewKeyBlocksDeletes || finding.rule == &migration::kNewEnumValue) &&
+         finding.severity == migration::Severity::kNote;
 }
 
 int exit_code(const CheckReport& report) {
@@ -285,7 +296,8 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   options.stages = config.stages;
   options.one_plan = true;
   options.severities = SYZYGY_TRY(or_exit(kExitUsage, chosen_severities(config, {})));
-  options.severities.try_emplace(std::string(migration::kNewKeyBlocksDeletes.id), migration::Severity::kNote);
+  for (const migration::Rule* caveat : {&migration::kNewKeyBlocksDeletes, &migration::kNewEnumValue})
+    options.severities.try_emplace(std::string(caveat->id), migration::Severity::kNote);
   LiveSchema live;
   SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(context, args.database, live, options)));
 
@@ -306,11 +318,42 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   if (!stale.empty()) return report;  // objections to such steps would only mislead
   if (make_plans(config, *migrations, files, report)) {
     const auto format = migration::choose_format(listing, config.format);
-    judge_branch(config, *migrations, files, format ? std::string((*format)->name) : "", options, report);
-  } else {
-    put_verdict_first(config, *migrations, files, report.problems);
+    judge_branch(config, *migrations, files, branch_verdict(config, *migrations, files, args),
+                 format ? std::string((*format)->name) : "", options, report);
+  } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
+    put_verdict_first(branch_verdict(config, *migrations, files, args), *migrations, report);
   }
   return report;
+}
+
+void put_refusals(std::vector<CheckProblem> refusals, CheckReport& report) {
+  using Kind = migration::Fix::Kind;
+  const auto is_answer = [](const migration::Fix& fix) {
+    return fix.kind == Kind::kSplit || fix.kind == Kind::kIgnore;
+  };
+  std::set<std::string> refused;
+  std::vector<CheckProblem> problems;
+  for (CheckProblem& refusal : refusals) {
+    migration::Diagnostic& own = refusal.diagnostic;
+    bool counts = !report.is_judged;
+    for (const CheckProblem& problem : report.problems) {
+      const migration::Diagnostic& objection = problem.diagnostic;
+      counts = counts || objection.file == own.file;
+      if (objection.file != own.file || objection.place != own.place || std::ranges::any_of(own.fixes, is_answer))
+        continue;
+      std::ranges::copy_if(objection.fixes, std::back_inserter(own.fixes),
+                           [](const migration::Fix& fix) { return fix.kind == Kind::kIgnore; });
+    }
+    if (!counts) continue;
+    refused.insert(own.file);
+    problems.push_back(std::move(refusal));
+  }
+  for (CheckProblem& problem : report.problems) {
+    const bool is_elsewhere = problem.reason.starts_with("MERGED_") || problem.reason.starts_with("CAPTURE_");
+    if (is_elsewhere || !refused.contains(problem.diagnostic.file)) problems.push_back(std::move(problem));
+  }
+  report.problems = std::move(problems);
+  std::erase_if(report.lint.findings, [&](const migration::Finding& one) { return refused.contains(one.file); });
 }
 
 Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report) {

@@ -41,10 +41,11 @@ struct CheckReport {
   std::string advice_format;                        // see adapt_to_format()
   std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
   std::vector<SkippedCheck> skipped;
+  bool is_judged = false;  // false if a problem has stopped the check before the verdict
 };
 
-// Whether the finding is one of those that a report sums up in one line: a new foreign key that old code does not know.
-bool is_about_old_deletes(const migration::Finding& finding);
+// Whether a report sums the finding up in one line: a new foreign key or enum value, which old code does not know.
+bool is_caveat(const migration::Finding& finding);
 
 // With --strict, the number of blocked tables and other lint errors; otherwise 0.
 std::size_t strict_failures(const CheckReport& report);
@@ -55,6 +56,9 @@ int exit_code(const CheckReport& report);
 Result<std::string> find_directory(const Config& config);
 
 Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& args);
+// Replaces the problems of each migration that `split` has refused with its questions. A refusal of a migration that
+// can ship as it is does not count.
+void put_refusals(std::vector<CheckProblem> refusals, CheckReport& report);
 // Checks the schema file, if the project has one, unless the report has a problem already.
 Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report);
 

@@ -14,14 +14,18 @@ bool extends_tool_history(const Config& config, const BranchFiles& branch, const
          (config.migrates_at_startup == true && !branch.added.empty());
 }
 
+capture::Merged unmerged(const Config& config) {
+  return config.steps_files ? capture::Merged::kNoAndSplitCaptures : capture::Merged::kNo;
+}
+
 void add_outdated_captures(const Config& config, const BranchFiles& branch, const migration::Listing& listing,
                            std::vector<CheckProblem>& problems) {
   if (config.tool.run.empty()) return;  // the project does not use the tool, or no longer does
   for (const capture::ChangedSource& change : capture::changed_sources(listing, config.tool)) {
     const bool added = branch.added.contains(change.name);
     if (!added && branch.merged.contains(change.name)) continue;  // its source is not in this work tree either
-    problems.push_back({"CAPTURE_OUTDATED", change.file, "1",
-                        message_of(change, added ? capture::Merged::kNo : capture::Merged::kYes)});
+    problems.push_back(problem_in("CAPTURE_OUTDATED", change.file,
+                                  message_of(change, added ? unmerged(config) : capture::Merged::kYes)));
   }
 }
 

@@ -1,6 +1,7 @@
 // captured_checks.h - what `syzygy check` reports about the files of `syzygy capture`. Needs no database.
 #pragma once
 
+#include "capture/source_binding.h"
 #include "migration/source/formats.h"
 #include "workflow/check/git.h"
 #include "workflow/check/problem.h"
@@ -16,5 +17,8 @@ bool extends_tool_history(const Config& config, const BranchFiles& branch, const
 // Adds a problem for each file whose source has changed.
 void add_outdated_captures(const Config& config, const BranchFiles& branch, const migration::Listing& listing,
                            std::vector<CheckProblem>& problems);
+
+// For the advice about a file that the branch adds.
+capture::Merged unmerged(const Config& config);
 
 }  // namespace syzygy::workflow

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -56,6 +57,13 @@ std::vector<std::string> git_in(const std::string& directory) {
   if (const fs::path top = top_above(real); !top.empty())
     command.push_back("--work-tree=" + top.lexically_relative(real).string());
   return command;
+}
+
+// If the base was then fast-forwarded to such a commit, its own history is the second parent.
+bool merges_base_into_branch(const std::string& subject, const std::string& base) {
+  const std::string name = base.substr(base.rfind('/') + 1) + "'";
+  const std::string merged = subject.substr(0, subject.find(" into "));
+  return merged.starts_with("Merge ") && (merged.contains("'" + name) || merged.contains("/" + name));
 }
 
 // Runs git in one directory. Errors name the flag that needed it.
@@ -179,6 +187,29 @@ Result<std::map<std::string, std::string>> contents_at_merge_base(const std::str
   const Git git(directory, "--base");
   const auto base = SYZYGY_TRY(git.base(revision));
   return git.contents(base.left_at, names);
+}
+
+std::optional<std::set<std::string>> merged_second(const std::string& directory, const std::string& revision,
+                                                   const Error& fault) {
+  if (fault.reason != "MIGRATIONS_TWO_OF_ONE_NUMBER") return std::nullopt;
+  const auto name_of = [&](const char* key) {
+    return fs::path(metadata_of(fault, key)).lexically_relative(directory).string();
+  };
+  const Output log =
+      Git(directory, "--base")({"log", "--first-parent", "-m", "--diff-filter=A", "--no-renames", "--name-only",
+                                "--relative", "-z", "--format=%x01%s%x00", "--end-of-options", revision, "--", "."});
+  std::set<std::string> names;
+  for (const auto commit : std::views::split(log.text, '\x01')) {
+    std::string text(commit.begin(), commit.end());
+    std::ranges::replace(text, '\n', '\0');
+    names.merge(names_of(text.substr(std::min(text.find('\0'), text.size()))));
+    const std::size_t found = names.count(name_of("path")) + names.count(name_of("other"));
+    if (found == 0) continue;
+    names.erase("");
+    return found == 1 && !merges_base_into_branch(text.substr(0, text.find('\0')), revision) ? std::optional(names)
+                                                                                             : std::nullopt;
+  }
+  return std::nullopt;
 }
 
 Result<std::string> default_base(const std::string& directory) {

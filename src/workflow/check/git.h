@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -27,6 +28,11 @@ Result<BranchFiles> branch_files(const std::string& directory, const std::string
 Result<std::map<std::string, std::string>> contents_at_merge_base(const std::string& directory,
                                                                   const std::string& revision,
                                                                   const std::set<std::string>& names);
+
+// `fault` is an error of reading the directory. If it is about two migrations with one number, returns the files that
+// `revision` gained with the second of them, or since. nullopt for another error, or if git cannot tell the order.
+std::optional<std::set<std::string>> merged_second(const std::string& directory, const std::string& revision,
+                                                   const Error& fault);
 
 // The revision that a pull request is merged into: as GitHub Actions or GitLab CI name it, or else the default branch.
 // Errors: as above; GIT_REVISION if there is none.

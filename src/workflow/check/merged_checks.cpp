@@ -12,6 +12,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"
+#include "migration/sql/white_space.h"
 #include "workflow/check/merged_directory.h"
 #include "workflow/project.h"
 #include "workflow/text/suggested_command.h"
@@ -41,6 +42,17 @@ bool has_other_answers(const Migration& before, const Migration& now) {
          !std::ranges::equal(before.steps_file->steps, now.steps_file->steps, {}, checksum, checksum);
 }
 
+// Databases record the steps, so the migration itself may differ in its trailing white space.
+bool has_same_steps(const Migration& before, const Migration& now) {
+  if (!has_current_steps(before) || !has_current_steps(now)) return false;
+  const auto checksum = [](const migration::GeneratedStep& step) { return step.up.content; };
+  const auto text = [](const Migration& one) {
+    return without_trailing_blanks(migration::Dialect::kPostgres, one.up.text);
+  };
+  return text(before) == text(now) &&
+         std::ranges::equal(before.steps_file->steps, now.steps_file->steps, {}, checksum, checksum);
+}
+
 class MergedChecker {
  public:
   MergedChecker(const Config& config, const std::string& base, const BranchFiles& files,
@@ -67,11 +79,16 @@ class MergedChecker {
     return std::move(problems_);
   }
 
-  // The base cannot be read, as after two branches took one number. Only the migrations at fault may change.
+  // The base cannot be read, as after two branches took one number. Only the migrations at fault may change, and of
+  // two with one number, only that which no database can have applied.
   std::vector<CheckProblem> compare_files(const Error& fault) && {
     const auto stem = [](const std::string& path) { return path.substr(0, path.find('.', path.rfind('/') + 1)); };
     std::set<std::string> at_fault;
-    for (const auto& [key, value] : fault.metadata) at_fault.insert(stem(value));
+    if (const auto later = merged_second(config_.dir, base_, fault)) {
+      for (const std::string& name : *later) at_fault.insert(stem((listing_.path / name).string()));
+    } else {
+      for (const auto& [key, value] : fault.metadata) at_fault.insert(stem(value));
+    }
     const auto refuse = [&](const std::string& name, const char* reason, const std::string& what) {
       const std::filesystem::path path = listing_.path / name;
       const bool repeatable = path.filename().string().starts_with("R__");
@@ -127,7 +144,7 @@ class MergedChecker {
     const bool edited = files_.changed.contains(name_of(before.up));
     if (now.up.cannot_run) {
       if (edited) add("MERGED_CHANGED", before.up.path, "changes it so that " + now.up.cannot_run->message);
-    } else if (now.up.content == before.up.content) {
+    } else if (now.up.content == before.up.content || has_same_steps(before, now)) {
       if (!has_other_answers(before, now) || finds_other_tables(merged, before)) return;
       add("MERGED_CHANGED", before.up.path,
           "splits it with other answers.\nA database that has begun its steps would refuse the new ones. Restore them "
@@ -199,9 +216,8 @@ class MergedChecker {
   }
 
   void add(std::string reason, const std::string& path, const std::string& what) {
-    problems_.push_back(
-        {std::move(reason), sanitize_line(path), "1",
-         sanitize_line(path + ": this migration is already on " + base_) + ", and this branch " + sanitize_text(what)});
+    problems_.push_back(problem_in(
+        std::move(reason), path, "this migration is already on " + sanitize_line(base_) + ", and this branch " + what));
   }
 
   const Config& config_;

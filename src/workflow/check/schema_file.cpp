@@ -73,11 +73,14 @@ Result<std::optional<CheckProblem>> check_schema_file(const Context& context) {
   const std::string& text = state.file.text;
   if (text == state.current) return std::nullopt;
   const auto first_change = std::ranges::mismatch(text, state.current).in1;
-  const std::string line = std::to_string(1 + std::count(text.begin(), first_change, '\n'));
-  const std::string what = text.empty() ? ": the schema file is missing or empty"
-                                        : ":" + line + ": the schema file is not what the migrations build";
-  return CheckProblem{"SCHEMA_FILE_OUTDATED", path, line,
-                      path + what + ". Update it, and commit the result: " + write_command(context.config)};
+  const auto line = static_cast<std::size_t>(1 + std::count(text.begin(), first_change, '\n'));
+  return CheckProblem{
+      "SCHEMA_FILE_OUTDATED",
+      {.file = path,
+       .place = migration::Place{line, 1},
+       .problem =
+           text.empty() ? "the schema file is missing or empty" : "the schema file is not what the migrations build",
+       .fixes = {{migration::Fix::Kind::kCommand, "update it, and commit the result", write_command(context.config)}}}};
 }
 
 }  // namespace syzygy::workflow

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/escaping.h"
 #include "base/shell.h"
 #include "migration/rewrite/steps_binding.h"
 #include "migration/source/amended_files.h"
@@ -58,20 +57,25 @@ Result<std::set<std::string>> stale_merged(const Config& config, const std::stri
   return stale;
 }
 
-std::string stale_text(const migration::StepsFile& file, const std::string& base, const BranchFiles& files,
-                       bool is_merged) {
+migration::Diagnostic stale_diagnostic(const migration::StepsFile& file, const std::string& base,
+                                       const BranchFiles& files, bool is_merged) {
   const bool is_behind = std::ranges::any_of(files.merged, [](const auto& one) { return is_sql_file(one.first); });
-  std::string text = file.original.up.path + ": " + file.path +
-                     " was written for other tables: an earlier migration has since changed a column that this one "
-                     "uses, or what is built on it.";
+  const std::string since = is_merged && !file.binding ? " --since " + for_shell(base) : "";
+  migration::Diagnostic stale{
+      .file = file.original.up.path,
+      .problem = file.path +
+                 " was written for other tables: an earlier migration has since changed a column that "
+                 "this one uses, or what is built on it",
+      .fixes = {{migration::Fix::Kind::kCommand, is_behind ? "rebase on " + base + ", and then run" : "",
+                 file.split_command() + since}}};
   if (is_merged) {
-    text += "\nThis migration is already on " + base +
-            ". If it is applied, its steps must stay as they are, so make this branch's change in a later migration.";
+    stale.notes.push_back(
+        "This migration is already on " + base +
+        ". If it is applied, its steps must stay as they are, so make this branch's change in a later migration.");
   }
-  if (file.binding && file.binding->used_database) text += "\nIt was split with --database; pass that again.";
-  text += is_behind ? "\nRebase on " + base + ", and then write" : std::string("\nTo write");
-  text += std::string(" the steps again") + (is_behind ? ": " : ", run: ") + file.split_command();
-  return is_merged && !file.binding ? text + " --since " + for_shell(base) : text;
+  if (file.binding && file.binding->used_database)
+    stale.notes.emplace_back("It was split with --database; pass that again.");
+  return stale;
 }
 
 }  // namespace
@@ -94,8 +98,8 @@ Result<std::vector<CheckProblem>> check_stale_steps(const Config& config, const 
   const auto stale = SYZYGY_TRY(stale_on_branch(config, base, files, listing, written));
   for (const Migration& one : written) {
     if (!stale.contains(one.up.path)) continue;
-    const std::string text = stale_text(*one.steps_file, base, files, !has_branch_steps(config, files, one));
-    problems.push_back({"STEPS_STALE", sanitize_line(one.up.path), "1", sanitize_text(text)});
+    problems.push_back(
+        {"STEPS_STALE", stale_diagnostic(*one.steps_file, base, files, !has_branch_steps(config, files, one))});
   }
   return problems;
 }

@@ -9,8 +9,10 @@
 #include "base/step_order.h"
 #include "migration/source/detect.h"
 #include "migration/source/text.h"
+#include "workflow/check/captured_checks.h"
 #include "workflow/check/git.h"
 #include "workflow/check/replay_setup.h"
+#include "workflow/edit/recapture.h"
 #include "workflow/pending/migrations.h"
 
 namespace syzygy::workflow {
@@ -55,18 +57,23 @@ void warn_of_unbound(const Context& context, const std::vector<capture::Captured
       sanitize_line(first->tool_id), others == 0 ? "" : fmt::format(" (and {} more)", others)));
 }
 
+Result<std::string> base_of(const Config& config, const CaptureRequest& args) {
+  return args.base.empty() ? default_base(config.dir) : args.base;
+}
+
 Result<BranchFiles> captured_branch(const Config& config, const CaptureRequest& args) {
-  const auto base = args.base.empty() ? default_base(config.dir) : args.base;
-  return base ? branch_files(config.dir, *base) : std::unexpected(base.error());
+  const auto base = SYZYGY_TRY(base_of(config, args));
+  return branch_files(config.dir, base);
 }
 
 // Without git, the advice covers both merged and unmerged files.
-std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::ChangedSource>& changes,
+std::vector<capture::Mismatch> source_mismatches(capture::Merged if_added,
+                                                 const std::vector<capture::ChangedSource>& changes,
                                                  const Result<BranchFiles>& branch) {
   std::vector<capture::Mismatch> mismatches;
   for (const capture::ChangedSource& change : changes) {
     const capture::Merged merged = !branch                               ? capture::Merged::kUnknown
-                                   : branch->added.contains(change.name) ? capture::Merged::kNo
+                                   : branch->added.contains(change.name) ? if_added
                                                                          : capture::Merged::kYes;
     mismatches.push_back({"CAPTURE_OUTDATED", change.file, message_of(change, merged)});
   }
@@ -76,17 +83,33 @@ std::vector<capture::Mismatch> source_mismatches(const std::vector<capture::Chan
 }  // namespace
 
 Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureRequest& args) {
-  const auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
-  if (const auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
-    const auto mismatches = source_mismatches(changes, captured_branch(context.config, args));
+  const Config& config = context.config;
+  auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
+  const auto branch = captured_branch(config, args);
+  std::set<std::string> outdated;
+  for (const capture::ChangedSource& change : capture::changed_sources(options.listing, options.tool)) {
+    if (args.replaces_outdated) outdated.insert(change.name);
+  }
+  const auto old = SYZYGY_TRY(or_exit(kExitPlan, set_aside(config, base_of(config, args).value_or("HEAD"),
+                                                           branch.value_or(BranchFiles{}), outdated, options.listing)));
+  if (auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
+    const auto mismatches =
+        source_mismatches(args.replaces_outdated ? capture::Merged::kNo : unmerged(config), changes, branch);
     const std::string text = join_text(mismatches, "\n", &capture::Mismatch::message);
     return exit_with(kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
   }
   auto files = SYZYGY_TRY(from_replay(
       context, args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline)));
-  SYZYGY_TRY(or_exit(kExitUsage, capture::write_new_files(context.config.dir, files)));
+  const auto written = old.empty() ? capture::write_new_files(config.dir, files) : replace_captured(config, old, files);
+  if (!written)
+    return exit_with(written.error().reason == "CAPTURE_OUTDATED" ? kExitPlan : kExitUsage, written.error());
   warn_of_unbound(context, files);
   return files;
+}
+
+std::string captured_text(const Config& config, const capture::CapturedFile& file) {
+  return sanitize_line("wrote " + (std::filesystem::path(config.dir) / file.name).string() +
+                       (file.program.empty() ? "" : ", a tool step because " + file.program));
 }
 
 Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, const CaptureRequest& args) {
@@ -94,7 +117,7 @@ Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, c
   const auto changes = capture::changed_sources(options.listing, options.tool);
   const auto branch = captured_branch(context.config, args);
   if (!branch) return exit_with(kExitUsage, branch.error().message);
-  if (!changes.empty()) return source_mismatches(changes, branch);
+  if (!changes.empty()) return source_mismatches(unmerged(context.config), changes, branch);
   return SYZYGY_TRY(from_replay(context, capture::check_capture(options, branch->added)));
 }
 

@@ -13,6 +13,8 @@ namespace syzygy::workflow {
 Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureRequest& args);
 Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, const CaptureRequest& args);
 
+std::string captured_text(const Config& config, const capture::CapturedFile& file);  // "wrote ..."
+
 // Records that the files of `args.accept` stay as they are, although their sources have changed. Returns those changes.
 Attempt<std::vector<capture::ChangedSource>> accept_changed(const Context& context, const CaptureRequest& args);
 

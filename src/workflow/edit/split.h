@@ -2,12 +2,13 @@
 #pragma once
 
 #include <filesystem>
-#include <functional>
-#include <optional>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "migration/rewrite/layout.h"
+#include "workflow/check/problem.h"
+#include "workflow/edit/split_answers.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {
@@ -16,14 +17,15 @@ struct SplitFiles {
   std::filesystem::path directory;
   std::vector<migration::LaidFile> files = {};
   std::vector<std::string> obsolete = {};  // the steps files of migrations that no longer need any
-  bool any_refused = false;
+  std::vector<CheckProblem> refusals = {};
 };
 
-// Asks for the default that old code needs for a new "table.column". nullopt: there is no answer.
-using AskDefault = std::function<std::optional<std::string>(const std::string& column)>;
+// Answers that were given for one migration, by its path.
+using AnswersByFile = std::map<std::string, SplitAnswers>;
 
-// Splits `args.file`, or the migrations that were added since `args.since`. A migration that is refused is reported and
-// stays as it is; it does not hold back the others.
-Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args, const AskDefault& ask);
+// Splits `args.file`, or the migrations that were added since `args.since`. A migration that is refused stays as it is,
+// and does not hold back the others. Warns of each answer in `args` that no migration uses.
+Attempt<SplitFiles> split_files(const Context& context, const SplitRequest& args,
+                                const AnswersByFile& own_answers = {});
 
 }  // namespace syzygy::workflow

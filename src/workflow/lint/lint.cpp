@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 
+#include "migration/rules/rules.h"
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/tool_syntax.h"
 #include "migration/rules/waivers.h"
@@ -170,6 +171,10 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
   for (const Error& error : directory.refused) {
     auto finding = migration::refused_file(error, options);
     if (finding && files.contains(finding->file)) report.findings.push_back(std::move(*finding));
+  }
+  for (migration::Finding& finding : report.findings) {
+    if (config.keep_dropped.count() > 0 && finding.rule == &migration::kDroppedData)
+      finding.safe = "If the data is needed again, syzygy dropped lists the copy that keep_dropped makes.";
   }
   std::string advice_format = adapt_to_format(directory.format, directory.migrations, selected, report);
   return Linted{scope.directory, std::move(directory), std::move(report), std::move(advice_format)};

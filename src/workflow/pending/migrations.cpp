@@ -191,7 +191,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
     request.definitions = SYZYGY_TRY(target_->definitions());
   }
   auto plan = migration::make_plan(directory_, applied, request);
-  if (!plan) plan.error() = with_losses_first(std::move(plan.error()), directory_, applied, request);
+  if (!plan) plan.error() = with_verdicts_advice(std::move(plan.error()), directory_, applied, request);
   if (!plan) plan.error() = with_way_out(std::move(plan.error()), snapshot, flags);
   corrected_ = !migration::harmless_corrections(directory_, history::applied_steps(snapshot)).empty();
   if (plan) SYZYGY_TRY(default_schema_.check(*plan));

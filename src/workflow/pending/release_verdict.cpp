@@ -6,6 +6,9 @@
 #include <string>
 
 #include "base/reasons.h"
+#include "migration/plan/stage_question.h"
+#include "migration/rules/fixes.h"
+#include "migration/rules/rules.h"
 #include "migration/rules/verdict.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
@@ -27,10 +30,11 @@ std::vector<bool> release_of(const std::vector<migration::Migration>& directory,
   return pending;
 }
 
-std::vector<std::string> objection_texts(std::span<const migration::Objection> objections) {
+std::vector<std::string> objection_texts(std::span<const migration::Objection> objections,
+                                         std::string_view severity = "error") {
   std::vector<std::string> texts;
   for (const migration::Objection& one : objections.first(std::min(objections.size(), kObjectionsShownMax))) {
-    texts.push_back(migration::describe(one));
+    texts.push_back(describe(diagnostic_of(one), {.severity = severity}));
   }
   if (objections.size() > texts.size()) {
     texts.push_back("and " + std::to_string(objections.size() - texts.size()) + " more; syzygy lint lists them");
@@ -73,7 +77,7 @@ Result<void> require_verdict(const Context& context, std::span<const migration::
     if (!one.stops_migrate) tolerated.push_back(one);
     if (one.stops_migrate && !is_about_blocking(one)) refused.push_back(one);
   }
-  for (const std::string& text : objection_texts(tolerated)) context.reporter.warn(text);
+  for (const std::string& text : objection_texts(tolerated, "")) context.reporter.warn(text);
   const bool loses_data = std::ranges::any_of(refused, &migration::Objection::comes_first);
   return refuse_release("BREAKS_RELEASE",
                         std::string("the pending migrations would ") +
@@ -102,20 +106,28 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   return needs_steps ? require_steps(config, std::move(verdict.objections)) : Result<void>{};
 }
 
-Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,
-                        const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request) {
+Error with_verdicts_advice(Error refusal, const std::vector<migration::Migration>& directory,
+                           const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request) {
   if (refusal.reason != "STAGE_AMBIGUOUS") return refusal;
   std::set<StepId> ids;
   for (const migration::AppliedStep& step : applied) ids.insert(step.id);
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const migration::Migration& migration : directory) pending.push_back(!ids.contains(migration.id));
-  std::vector<migration::Objection> losses =
-      migration::judge_release(directory, pending, {.dialect = request.dialect, .stages = request.stages}).objections;
-  std::erase_if(losses, [](const migration::Objection& one) { return !one.comes_first(); });
-  std::string text;
-  for (const std::string& loss : objection_texts(losses)) text += loss + "\n";
-  if (!text.empty()) refusal.message = text + "After that: " + refusal.message;
+  const migration::VerdictOptions options{.dialect = request.dialect, .stages = request.stages};
+  std::vector<migration::Objection> objections = migration::judge_release(directory, pending, options).objections;
+  std::erase_if(objections, [](const migration::Objection& one) {
+    return !one.comes_first() && one.rule != migration::kStageAmbiguous.id;
+  });
+  if (std::ranges::count(objections, metadata_of(refusal, "file"), &migration::Objection::file) == 0) return refusal;
+  for (migration::Objection& one : objections) {
+    if (std::ranges::count(one.fixes, migration::Fix::Kind::kMarker, &migration::Fix::kind) == 0) continue;
+    one.notes.push_back("Instead of a marker, set the stage of \"" + one.id.value +
+                        "\" under [stages.override] in syzygy.toml.");
+  }
+  refusal.message.resize(std::min(refusal.message.find('\n'), refusal.message.size()));
+  for (const std::string& text : objection_texts(objections)) refusal.message += "\n" + text;
+  refusal.message += migration::stages_after_advice(metadata_of(refusal, "stages_after"));
   return refusal;
 }
 

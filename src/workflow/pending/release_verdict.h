@@ -18,9 +18,9 @@ namespace syzygy::workflow {
 Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
                            const migration::MigrationPlan& plan);
 
-// Begins a plan's question about stages with the data that the pending migrations would lose in either stage.
-Error with_losses_first(Error refusal, const std::vector<migration::Migration>& directory,
-                        const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request);
+// Replaces the advice in a plan's question about stages with that of the verdict, which knows what each stage breaks.
+Error with_verdicts_advice(Error refusal, const std::vector<migration::Migration>& directory,
+                           const std::vector<migration::AppliedStep>& applied, const migration::PlanRequest& request);
 
 // Like admit_release(), for a command that only shows the plan: the refusal is a warning too.
 void preview_release(const Context& context, const std::vector<migration::Migration>& directory,

@@ -17,7 +17,7 @@ std::string complete_command(const v1::NextCommand& next, const Config& config) 
       text += " " + migration::shell_argument(words[i]);
     }
   }
-  return text + daemon_flags(config);
+  return words[0] == "withdraw" ? text : text + daemon_flags(config);  // that command only edits files
 }
 
 Config config_to_apply(Config config, const v1::Target& target, const std::string& step) {

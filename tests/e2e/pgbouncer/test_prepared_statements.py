@@ -96,7 +96,7 @@ class PreparedStatementsTest(SplitFilesTest):
         self.assertEqual(prepared.fetchone(), (4,))
 
     def test_a_key_change_fails_only_what_returns_the_key_until_the_pooler_reconnects(self):
-        self.assertRegex(self.release(KEY), "PgBouncer .* RECONNECT")
+        self.assertRegex(self.release(KEY), "PgBouncer.* RECONNECT")
         others = self.client("INSERT INTO items (code) VALUES ('b')", "INSERT INTO lines (item_id) VALUES (1)", "SELECT code FROM items")
         read = "SELECT id FROM items"
         reader = self.client(read)

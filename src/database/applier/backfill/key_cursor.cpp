@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "applier/backfill/key_choice.h"
 #include "base/escaping.h"
 #include "base/join.h"
 #include "db/quote.h"
@@ -48,11 +47,11 @@ db::Sql<migration::KeyValues> read_key(db::Backfilling& db, const migration::Bat
 // Follows the views and functions that the statement uses. Returns why one of them rules out batches, or "".
 db::Sql<std::string> check_definitions(db::Backfilling& db, const std::string& settings,
                                        const migration::BatchedStatement& statement, const db::TableFacts& table) {
-  DefinitionCheck check(db.dialect(), statement, table);
+  migration::DefinitionCheck check(db.dialect(), statement, table);
   for (int depth = 0; !check.is_done(); ++depth) {
     if (depth == kDefinitionDepthMax)
       return "its views and functions are nested too deeply to check. Remove the marker";
-    const DefinitionCheck::Names names = check.take_names();
+    const migration::DefinitionCheck::Names names = check.take_names();
     const auto definitions = SYZYGY_TRY(db.look_up(settings, statement, names.relations, names.functions));
     for (const db::Definition& definition : definitions) {
       if (std::string why = check.why_not(definition, depth > 0); !why.empty()) return why;
@@ -157,7 +156,7 @@ db::Sql<std::expected<KeyedTable, std::string>> inspect_backfill(db::Backfilling
                                                                  const std::vector<std::string>& wanted) {
   using Inspected = std::expected<KeyedTable, std::string>;
   const auto facts = SYZYGY_TRY(db.describe_table(settings, statement));
-  auto key = choose_key(db.dialect(), statement, facts, wanted);
+  auto key = migration::choose_key(db.dialect(), statement, facts, wanted);
   if (!key) return Inspected{std::unexpect, std::move(key.error())};
   auto why = SYZYGY_TRY(check_definitions(db, settings, statement, facts));
   if (!why.empty()) return Inspected{std::unexpect, std::move(why)};

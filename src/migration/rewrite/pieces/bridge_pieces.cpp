@@ -71,14 +71,15 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
   const std::string fires = "updates every row and fires " + trigger_list(fired);
   if (!fired.empty() && !context.options.allow_triggers) {
     const std::string alter = "ALTER TABLE " + preconditions.table_sql;
-    const std::string to_skip = ". To skip the table's triggers instead, write " + alter +
-                                " DISABLE TRIGGER USER; above this statement, and " + alter +
-                                " ENABLE TRIGGER USER; below it";
-    return context.refuse("SPLIT_REFUSED",
-                          what + ". The backfill " + fires +
-                              ", which may overwrite timestamps or emit events. Pass --allow-triggers to accept that" +
-                              (skips ? "" : to_skip),
-                          {{"flag", "--allow-triggers"}});
+    std::vector<Fix> fixes;
+    if (!skips)
+      fixes.push_back(edit_fix("skip them: put the statement between",
+                               alter + " DISABLE TRIGGER USER; " + alter + " ENABLE TRIGGER USER;"));
+    fixes.push_back(split_fix("accept that", "--allow-triggers"));
+    return context.refuse(
+        {.problem = what + ". The backfill " + fires + ", which may overwrite timestamps or emit events",
+         .fixes = std::move(fixes),
+         .metadata = {{"flag", "--allow-triggers"}}});
   }
   if (!fired.empty()) context.note("the backfill " + fires);
   if (!skipped.empty()) {
@@ -101,12 +102,11 @@ Result<void> check_publications(const Context& context, const Preconditions& pre
   }
   const std::string publication = current_attachments(context).publication_of(preconditions.table);
   if (publication.empty()) return {};
-  return context.refuse(
-      "SPLIT_REFUSED",
-      what + ". The recipe adds " + needs + ", which is in publication " + publication +
-          ", and a subscriber that lacks the column stops. If you will add it on each subscriber first, pass "
-          "--allow-published",
-      {{"flag", "--allow-published"}});
+  return context.refuse({.problem = what + ". The recipe adds " + needs + ", which is in publication " + publication +
+                                    ", and a subscriber that lacks the column stops",
+                         .question = "Will you add it on each subscriber first?",
+                         .fixes = {split_fix("if so", "--allow-published")},
+                         .metadata = {{"flag", "--allow-published"}}});
 }
 
 void note_unvalidated_checks(const Context& context, const ObjectName& table, const std::string& column,
@@ -123,24 +123,22 @@ void note_unvalidated_checks(const Context& context, const ObjectName& table, co
 }  // namespace
 
 Result<std::string> guard_for(const Context& context, const Preconditions& preconditions, const std::string& what,
-                              const std::string& alternative) {
+                              std::vector<Fix> alternatives) {
   // What the migration itself drops may still exist when the guard runs, since drops wait for the deployment.
   for (const Schema* schema : {&context.schema, &context.initial}) {
     const std::string feature = unsupported_feature(*schema, preconditions);
     if (feature.empty()) continue;
-    return context.refuse("SPLIT_REFUSED",
-                          what + ", which split cannot do safely because " + feature + ". " + alternative);
+    return context.refuse(what + ", which split cannot do safely because " + feature, std::move(alternatives));
   }
   if (const auto change = layout_change(preconditions)) {
     const auto so_far = context.statements.first(context.index);
     const std::string routine = positional_routine(*change, context.schema, context.options.earlier, so_far);
     if (!routine.empty()) {
       return context.refuse(
-          "SPLIT_REFUSED",
           what + ", which split cannot do safely because function " + routine +
               " uses the table's columns by position, and the recipe " +
-              (change->moves ? "moves the column to the end of the table" : "adds a column for a time") +
-              ". Replace the function with one that names the columns, above this statement");
+              (change->moves ? "moves the column to the end of the table" : "adds a column for a time"),
+          {edit_fix("above this statement, replace the function with one that names the columns")});
     }
   }
   auto tolerated = SYZYGY_TRY(tolerate_triggers(context, preconditions, what));
@@ -157,16 +155,27 @@ Attachments current_attachments(const Context& context) {
 }
 
 std::unexpected<Error> refuse_domain(const Context& context, const std::string& what, const std::string& domain) {
-  return context.refuse("SPLIT_REFUSED",
-                        what + ", which split cannot do safely because domain " + domain +
-                            " has constraints: adding a column of that type rewrites the table. Apply the "
-                            "statement unsplit during a maintenance window");
+  return context.refuse(what + ", which split cannot do safely because domain " + domain +
+                            " has constraints: adding a column of that type rewrites the table",
+                        {maintenance_fix()});
+}
+
+std::unexpected<Error> ask_about_bridge(const Context& context, std::string problem, std::string question,
+                                        std::vector<Fix> answers) {
+  Refusal refusal{"SPLIT_STAGE_NEEDED", std::move(problem), std::move(question), std::move(answers)};
+  if (!context.options.bridge_renames) {
+    refusal.reason = "SPLIT_REFUSED";
+    refusal.metadata["flag"] = "--bridge-renames";
+    for (Fix& answer : refusal.fixes) answer.code.insert(0, "--bridge-renames ");
+  }
+  refusal.fixes.insert(refusal.fixes.begin(), with_condition("to avoid this", keep_name_fix()));
+  return context.refuse(std::move(refusal));
 }
 
 Result<void> check_rename_is_statement(const Context& context) {
   if (!context.options.bridge_renames || context.begins_with("ALTER")) return {};
-  return context.refuse("SPLIT_REFUSED",
-                        "a rename inside a DO block cannot be bridged. Write it as a statement of its own");
+  return context.refuse("a rename inside a DO block cannot be bridged",
+                        {edit_fix("write it as a statement of its own")});
 }
 
 std::string granting_block(const std::string& body) {

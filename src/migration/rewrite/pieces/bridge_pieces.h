@@ -13,9 +13,9 @@
 
 namespace syzygy::migration::recipes {
 
-// Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternative`.
+// Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternatives`.
 Result<std::string> guard_for(const Context& context, const Preconditions& preconditions, const std::string& what,
-                              const std::string& alternative);
+                              std::vector<Fix> alternatives);
 // Before the current statement.
 Attachments current_attachments(const Context& context);
 std::unexpected<Error> refuse_domain(const Context& context, const std::string& what, const std::string& domain);
@@ -38,5 +38,8 @@ Pieces bridge_pieces(const Context& context, const Action& action, const Precond
                      const std::string& guard, const Bridge& bridge, const Validation& verification, std::string finish,
                      Stage end = Stage::kPostDeploy);
 inline constexpr std::size_t kBackfillPiece = 1;
+// For a rename whose bridge needs a stage. One command then passes both flags.
+std::unexpected<Error> ask_about_bridge(const Context& context, std::string problem, std::string question,
+                                        std::vector<Fix> answers);
 
 }  // namespace syzygy::migration::recipes

@@ -1,6 +1,8 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 
 #include "base/name.h"
+#include "base/shell.h"
+#include "migration/rewrite/conversion.h"
 #include "migration/rewrite/reversal.h"
 
 namespace syzygy::migration::recipes {
@@ -28,20 +30,38 @@ Piece second_pass(const Context& context, const Action& action, const std::strin
   return pass;
 }
 
+Fix default_fix(std::string words, const Action& column, std::string_view value) {
+  return split_fix(std::move(words), "--default " + for_shell(default_assignment(column.part, value)));
+}
+
+std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
+                                       std::string question, std::vector<Fix> other_fixes) {
+  other_fixes.insert(other_fixes.begin(), default_fix("", column));
+  return context.refuse({"SPLIT_DEFAULT_NEEDED",
+                         std::move(problem),
+                         std::move(question),
+                         std::move(other_fixes),
+                         {{"table", column.object.name}, {"column", column.part}}});
+}
+
 Result<void> check_given_default(const Context& context, const Action& action, const std::string& given) {
-  if (is_expression(given)) return {};
-  return context.refuse(
-      "SPLIT_REFUSED",
-      "the default \"" + ascii_excerpt(given) + "\" for " + described(action) +
-          " is not an SQL expression; put a string in single quotes, and the whole argument in double quotes");
+  const std::string the_default = "the default \"" + ascii_excerpt(given) + "\" for " + described(action);
+  const Fix quoted = default_fix("put a string in single quotes, and the whole argument in double quotes", action);
+  if (!is_expression(given)) return context.refuse(the_default + " is not an SQL expression", {quoted});
+  if (context.options.dialect != Dialect::kPostgres) return {};
+  const Conversion value = analyze_conversion(context.schema, action.object, given, "text");
+  if (!value.has_subquery && value.columns.empty()) return {};
+  const std::string reads = value.has_subquery ? " has a subquery" : " names column " + value.columns.front();
+  return context.refuse(the_default + reads + ", which PostgreSQL does not allow in a default",
+                        {quoted, edit_fix("to compute it, add the column as nullable, fill it with an UPDATE, and "
+                                          "SET NOT NULL")});
 }
 
 std::unexpected<Error> ask_about_two_defaults(const Context& context, const Action& action) {
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      "gives " + described(action) +
-          " one default for existing rows and another for new ones. Pass --stage pre_deploy if rows "
-          "inserted during the deployment count as new, or --stage post_deploy if they count as existing");
+  return context.ask(
+      "gives " + described(action) + " one default for existing rows and another for new ones",
+      "Which one do rows get that are inserted during the deployment?",
+      {stage_fix("that for new rows", Stage::kPreDeploy), stage_fix("that for existing rows", Stage::kPostDeploy)});
 }
 
 }  // namespace syzygy::migration::recipes

@@ -15,7 +15,10 @@ Piece drop_default_piece(const Context& context, const Action& column, const std
 // A post-deploy statement for the few rows that an earlier run has left, which needs no batches.
 Piece second_pass(const Context& context, const Action& action, const std::string& sql);
 
-// Refuses a value of --default that is not an SQL expression.
+Fix default_fix(std::string words, const Action& column, std::string_view value = kExpressionPlaceholder);
+std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
+                                       std::string question, std::vector<Fix> other_fixes = {});
+// Refuses a value of --default that the server would not accept as a column's default.
 Result<void> check_given_default(const Context& context, const Action& action, const std::string& given);
 std::unexpected<Error> ask_about_two_defaults(const Context& context, const Action& action);
 

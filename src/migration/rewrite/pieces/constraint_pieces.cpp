@@ -31,11 +31,9 @@ Stage stage_of_unique(const Context& context, const ClassifiedAction& classified
 }
 
 std::unexpected<Error> refuse_recreated(const Context& context, const Action& index) {
-  return context.refuse("SPLIT_REFUSED",
-                        "drops " + describe(index.object) +
-                            " and recreates it under the same name, which leaves the table without it in "
-                            "between. Recipe: give the new index another name, so that it can be built "
-                            "CONCURRENTLY before the deployment and the old one dropped afterwards");
+  return context.refuse("drops " + describe(index.object) +
+                            " and recreates it under the same name, which leaves the table without it in between",
+                        {model_fix("give the new index another name")});
 }
 
 Piece verification_piece(Stage stage, std::size_t step, const Validation& validation) {

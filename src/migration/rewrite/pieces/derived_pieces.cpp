@@ -244,19 +244,22 @@ Result<StayingInputs> ask_about_inputs(const Context& context, const ComputedCol
     return StayingInputs{std::move(staying), *mode, {{table + "." + added.part, *mode}}};
 
   const std::string inputs = join_text(staying, ", ");
-  const auto offer = [&](FillMode one, const std::string& effect) {
-    return "\n  " + fill_flag(added.part, one) + ": " + effect;
-  };
-  std::string question = fmt::format("fills {} from {}, which the release keeps. ", part_of(added), inputs);
+  std::vector fixes{
+      split_fix("all; it overwrites new code's value when " + inputs + " changes",
+                fill_flag(added.part, FillMode::kFollow)),
+      split_fix("inserts that omit it; misses old code's changes", fill_flag(added.part, FillMode::kOnce))};
+  if (!needs_inserts)
+    fixes.push_back(split_fix("none; misses inserts too", fill_flag(added.part, FillMode::kExisting)));
+  std::string problem = fmt::format("fills {} from {}, which the release keeps", part_of(added), inputs);
   if (mode) {
-    question += "Filling only the existing rows would leave old code's inserts without a value, but the column ";
-    question += has_others ? "replaces another one. " : "becomes NOT NULL. ";
+    problem += ". Old code's inserts need a value, because the column ";
+    problem += has_others ? "replaces another one" : "becomes NOT NULL";
   }
-  question += "Until the post-deploy stage, which writes should compute it? Pass one of:";
-  question += offer(FillMode::kFollow, "inserts, and every change of " + inputs + "; even new code's overwrites it");
-  question += offer(FillMode::kOnce, "inserts that omit it; misses old code's changes of " + inputs);
-  if (!needs_inserts) question += offer(FillMode::kExisting, "none, only existing rows; misses old code's inserts too");
-  return context.refuse("SPLIT_FILL_NEEDED", question, {{"table", table}, {"column", added.part}});
+  return context.refuse({"SPLIT_FILL_NEEDED",
+                         std::move(problem),
+                         "Until post-deploy, which writes compute it?",
+                         std::move(fixes),
+                         {{"table", table}, {"column", added.part}}});
 }
 
 Pieces computing_pieces(const Context& context, const Action& action, const Preconditions& preconditions,
@@ -314,8 +317,9 @@ Replacement derive_column(const Context& context, const Action& action, const st
   const Added& added = *computed.added;
   const Preconditions preconditions = computing_preconditions(context, action, name, conversion);
   const std::string& helper = preconditions.helper;
-  auto guard = SYZYGY_TRY(guard_for(context, preconditions, "fills column " + name + " of " + describe(action.object),
-                                    "Pass --stage post_deploy to fill the column only after the deployment"));
+  auto guard = SYZYGY_TRY(guard_for(
+      context, preconditions, "fills column " + name + " of " + describe(action.object),
+      {stage_fix("fill the column only after the deployment (new code finds it unfilled)", Stage::kPostDeploy)}));
 
   std::vector<std::string> kept;
   std::ranges::copy_if(conversion.columns, std::back_inserter(kept),

@@ -86,9 +86,9 @@ bool is_constrained_later(const Context& context, const Dependent& dropped) {
 
 std::unexpected<Error> refuse_follower(const Context& context, const Action& action, const Dependent& one,
                                        const std::string& why) {
-  return context.refuse("SPLIT_REFUSED", "changes the type of " + described(action) +
-                                             ", which split cannot do safely because " + one.description() +
-                                             " depends on the column, and " + why + ". " + kRemoveDependent);
+  return context.refuse("changes the type of " + described(action) + ", which split cannot do safely because " +
+                            one.description() + " depends on the column, and " + why,
+                        fixes_for_dependent());
 }
 
 // Fills in Followers::all, and the names of those that are dropped before the swap.

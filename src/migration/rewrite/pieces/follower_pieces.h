@@ -9,11 +9,12 @@
 
 namespace syzygy::migration::recipes {
 
-inline constexpr const char* kRemoveDependent =
-    "Apply the statement unsplit during a maintenance window, or, if the application is safe without it, remove that "
-    "in an earlier release and restore it afterwards";
-inline constexpr const char* kUpsertRace =
-    "two sessions that insert the same new key at the same moment with ON CONFLICT can get a unique violation";
+inline std::vector<Fix> fixes_for_dependent() {
+  return {
+      maintenance_fix(),
+      edit_fix("if the application is safe without it, remove that in an earlier release, and restore it afterwards")};
+}
+inline constexpr const char* kUpsertRace = "simultaneous ON CONFLICT inserts of one key can get a unique violation";
 
 // --- Type changes. `action` is the ALTER COLUMN ... TYPE.
 

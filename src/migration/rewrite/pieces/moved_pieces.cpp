@@ -152,8 +152,9 @@ class MoveBuilder {
   [[nodiscard]] const Conversion& used() const { return used_; }
 
  private:
-  [[nodiscard]] std::unexpected<Error> refuse(const Reverse& reverse, const std::string& why) const {
-    return context_.refuse("SPLIT_REFUSED", reverse_flag(reverse) + " " + why);
+  [[nodiscard]] std::unexpected<Error> refuse(const Reverse& reverse, const std::string& why,
+                                              std::vector<Fix> fixes = {}) const {
+    return context_.refuse(reverse_flag(reverse) + " " + why, std::move(fixes));
   }
 
   void merge(const Conversion& conversion) {
@@ -167,9 +168,9 @@ class MoveBuilder {
     const KnownColumn known = found != nullptr ? *found : KnownColumn{};
     const Conversion conversion = analyze_conversion(context_.schema, group_.table, reverse.value, known.type);
     if (!conversion.problem.empty()) {
-      return refuse(reverse, conversion.problem +
-                                 ". A trigger evaluates it in the application's sessions, so it may "
-                                 "depend only on the row");
+      return refuse(reverse, conversion.problem,
+                    {split_fix("pass an expression that depends only on the row",
+                               reverse_flag({"", reverse.column, "EXPRESSION"}))});
     }
     for (const std::string& column : conversion.columns) {
       if (group_.columns.contains(column) || lists(inputs, column)) continue;
@@ -177,15 +178,16 @@ class MoveBuilder {
                                          fmt::join(group_.columns, ", "), fmt::join(inputs, ", ")));
     }
     if (context_.is_dropped_later(group_.table, reverse.column) == move_.source_stays) {
-      return refuse(reverse, "and " + reverse_flag(group_.reverses.front()) +
-                                 " belong to one value, but only one of the two columns is dropped. Drop both, or "
-                                 "neither, or pass no --reverse for the one that stays");
+      return refuse(reverse,
+                    "and " + reverse_flag(group_.reverses.front()) +
+                        " belong to one value, but only one of the two columns is dropped",
+                    {edit_fix("drop both, or neither, or pass no --reverse for the one that stays")});
     }
     if (has_other_bridge(context_, group_.table, reverse.column) ||
         is_input_elsewhere(context_.options.later, group_.table, reverse.column)) {
-      return refuse(reverse,
-                    "assigns a column that is also renamed, converted, or copied by a later migration. Put all "
-                    "UPDATEs that read it into this migration, and the other change into another release");
+      return refuse(
+          reverse, "assigns a column that is also renamed, converted, or copied by a later migration",
+          {edit_fix("put all UPDATEs that read it into this migration, and the other change into another release")});
     }
     merge(conversion);
     const std::string type = context_.schema.stored_as(known.type);
@@ -205,9 +207,9 @@ class MoveBuilder {
       move_.shared.push_back(input);
       return {};
     }
-    return refuse(group_.reverses.front(), "is not enough: column " + input +
-                                               " is an input too, and old code would find it outdated. Add " +
-                                               reverse_flag({"", input, "EXPRESSION"}));
+    return refuse(group_.reverses.front(),
+                  "is not enough: column " + input + " is an input too, and old code would find it outdated",
+                  {split_fix("", reverse_flag({"", input, "EXPRESSION"}))});
   }
 
   // The columns are filled together, with the last of them.
@@ -228,10 +230,9 @@ class MoveBuilder {
       if (!has_begun || !has_any_name(context_.statements[i].text, columns, kRoutineBodyDepth)) continue;
       if (std::ranges::all_of(actions, is_harmless)) continue;
       return context_.refuse(
-          "SPLIT_REFUSED",
-          fmt::format("columns {} are filled together, because of --reverse, but \"{}\" uses one of them before that. "
-                      "Move it below their last UPDATE",
-                      fmt::join(columns, ", "), excerpt(Dialect::kPostgres, context_.statements[i].text, 60)));
+          fmt::format("columns {} are filled together, because of --reverse, but line {} uses one of them before that",
+                      fmt::join(columns, ", "), context_.statements[i].place.line),
+          {edit_fix("move it below their last UPDATE")});
     }
     return {};
   }
@@ -288,6 +289,10 @@ void note_move(const Context& context, const ObjectName& table, const Move& move
       context.note(fmt::format("until then, a write of {} is rejected if column {} cannot hold the result ({})",
                                columns, column.name, limits));
     }
+    if (column.is_edited) {
+      context.note(
+          fmt::format("until then, code that saves an outdated copy of {} undoes a write to {}", column.name, columns));
+    }
     if (column.is_edited && move.source_stays) {
       context.note(
           fmt::format("if a write leaves the key of {0} missing from {1}, the key is put back, and {0} is never "
@@ -322,11 +327,13 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
   preconditions.synchronized.assign(group.columns.begin(), group.columns.end());
   for (const Move::OldColumn& column : move.from) preconditions.synchronized.push_back(column.name);
   const bool needs_one_way = supports_one_way && !unsupported_feature(context.initial, preconditions).empty();
-  const auto guard = guard_for(
-      context, preconditions,
-      "copies between column " + name + " of " + describe(action.object) + " and " + old_columns,
-      is_inferred ? "To copy only forward, add above the statement: -- syzygy:ignore one-way-copy because REASON"
-                  : "Remove the cause in an earlier release, or split without --reverse");
+  const auto guard =
+      guard_for(context, preconditions,
+                "copies between column " + name + " of " + describe(action.object) + " and " + old_columns,
+                {is_inferred ? Fix{Fix::Kind::kIgnore,
+                                   "to copy only forward (old code then misses new code's writes), add above it",
+                                   "-- syzygy:ignore one-way-copy because REASON"}
+                             : edit_fix("remove the cause in an earlier release, or split without --reverse")});
   // Any other obstacle also stops a copy in one direction, whose recipe knows the alternatives.
   if (!guard && is_inferred && !needs_one_way) return std::nullopt;
   if (!guard) return std::unexpected(guard.error());
@@ -380,13 +387,12 @@ Result<void> check_moved(const Context& context) {
   for (const std::string& column : columns_of(action)) {
     const auto group = given_group(context, action.object, column);
     if (!group || context.memory.moved.contains(apart_key(action.object, column))) continue;
-    return context.refuse("SPLIT_REFUSED",
-                          reverse_flag(group->reverses.front()) +
+    return context.refuse(reverse_flag(group->reverses.front()) +
                               " needs a trigger that also copies forward, but none can keep column " + column + " of " +
-                              describe(action.object) +
-                              " current. Its UPDATE may depend only on the row's existing columns, and no later "
-                              "statement may change those; "
-                              "move such a statement to a later post-deploy migration. Or split without --reverse");
+                              describe(action.object) + " current",
+                          {edit_fix("let its UPDATE read only the row's existing columns, and move any statement that "
+                                    "changes those to a later post-deploy migration"),
+                           edit_fix("split without --reverse")});
   }
   return {};
 }

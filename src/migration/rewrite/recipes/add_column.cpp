@@ -79,11 +79,9 @@ Replacement add_empty_column(const Context& context, const Action& action) {
 
 Replacement add_column_filled_row_by_row(const Context& context, const Action& action, const InitialValue& value) {
   if (constraint_kind(action) == ConstraintKind::kPrimaryKey) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        "adds " + described(action) +
-            " as the primary key of a table in use. Recipe: add it as UNIQUE NOT NULL with its default and "
-            "split that; then run ADD PRIMARY KEY USING INDEX in a separate migration");
+    return context.refuse("adds " + described(action) + " as the primary key of a table in use",
+                          {edit_fix("add it as UNIQUE NOT NULL with its default; then run ADD PRIMARY KEY USING INDEX "
+                                    "in a separate migration")});
   }
   ColumnChange change;
   change.drop_not_null = change.drop_default = change.drop_constraints = change.drop_if_not_exists = true;
@@ -91,10 +89,10 @@ Replacement add_column_filled_row_by_row(const Context& context, const Action& a
   if (!added) return context.not_taken_apart();
   const std::string table = context.table_of(action);
   const std::string column = sql_name(action.part);
-  auto guard =
-      SYZYGY_TRY(guard_for(context, {.table = action.object, .table_sql = table, .column = action.part},
-                           "adds " + described(action) + " with a default that needs a backfill",
-                           "Add the column without a default, SET DEFAULT, and fill the existing rows yourself"));
+  auto guard = SYZYGY_TRY(
+      guard_for(context, {.table = action.object, .table_sql = table, .column = action.part},
+                "adds " + described(action) + " with a default that needs a backfill",
+                {edit_fix("add the column without a default, SET DEFAULT, and fill the existing rows yourself")}));
   Pieces pieces{
       principal_piece(Stage::kPreDeploy, 0, guarded_block(guard, *added)),
       set_default_piece(context, Stage::kPreDeploy, action, value.expression),
@@ -115,11 +113,10 @@ Replacement add_column_with_value(const Context& context, const Action& action, 
   if (value.kind == DefaultKind::kVolatile || value.kind == DefaultKind::kFunction)
     return add_column_filled_row_by_row(context, action, value);
   if (is_unique_column(action)) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        "adds " + described(action) + " as unique with the same default (" + value.expression +
-            ") for all rows, which fails on the second row. Recipe: use a default that differs for each row, "
-            "such as a random UUID, or add a nullable column without a default and fill it from the application");
+    return context.refuse("adds " + described(action) + " as unique with the same default (" + value.expression +
+                              ") for all rows, which fails on the second row",
+                          {model_fix("use a default that differs for each row, such as a random UUID"),
+                           model_fix("add a nullable column without a default, and fill it from the application")});
   }
   const bool constrained = constraint_kind(action) != ConstraintKind::kNone;
   if (!constrained && !loses_default(context, action, value)) return std::nullopt;
@@ -138,21 +135,18 @@ Replacement add_column_with_value(const Context& context, const Action& action, 
 Result<InitialValue> bridging_value(const Context& context, const Action& action) {
   const auto given = context.given_default(action);
   if (!given) {
-    return context.refuse(
-        "SPLIT_DEFAULT_NEEDED",
-        "adds " + described(action) +
-            " as NOT NULL without a default, but old code inserts rows without it. Provide a value for "
-            "those rows until the deployment has finished, as an SQL expression: --default " +
-            action.part + "=EXPRESSION. The rows that exist get that value too",
-        {{"table", action.object.name}, {"column", action.part}});
+    return ask_for_default(
+        context, action,
+        "adds " + described(action) + " as NOT NULL without a default, but old code inserts rows without it",
+        "Which value do those rows get, and the rows that exist?");
   }
   SYZYGY_TRY(check_given_default(context, action, *given));
   const auto probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + *given)
                          .actions.front()
                          .get<op::AddColumn>();
   if (!probe.fills_itself) {
-    return context.refuse("SPLIT_REFUSED", "the default for " + described(action) +
-                                               " cannot be NULL, because the column is NOT NULL; pass another value");
+    return context.refuse("the default for " + described(action) + " cannot be NULL, because the column is NOT NULL",
+                          {default_fix("pass another value", action)});
   }
   if (context.options.writes_steps) {
     context.note("only the steps give " + described(action) +
@@ -171,11 +165,10 @@ Replacement new_column_pieces(const Context& context, const Action& action) {
   const bool bridging = column.not_null && !column.fills_itself;
   const bool comes_apart = has_default || bridging || parts_of(action).size() > 1;
   if (context.is_partitioned(action.object) && (is_unique_column(action) || (references && comes_apart))) {
-    return context.refuse("SPLIT_REFUSED",
-                          "adds " + described(action) +
-                              " with a key, which cannot be added NOT VALID or CONCURRENTLY to a partitioned "
-                              "table. Recipe: add the column without the key, add the key to each partition, "
-                              "then add it to the parent table, which reuses theirs");
+    return context.refuse(
+        "adds " + described(action) +
+            " with a key, which cannot be added NOT VALID or CONCURRENTLY to a partitioned table",
+        {edit_fix("add the column without the key, add the key to each partition, then add it to the parent table")});
   }
   if (bridging) {
     const InitialValue value = SYZYGY_TRY(bridging_value(context, action));

@@ -9,16 +9,12 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/text_to_enum.h"
 #include "migration/rules/type_family.h"
 #include "migration/schema/types.h"
 
 namespace syzygy::migration::recipes {
 namespace {
-
-constexpr const char* kApplyUnsplit = "Apply the statement unsplit during a maintenance window";
-
-constexpr const char* kRecreateView =
-    "Recipe: in this migration, drop the view above this statement, and create it again below";
 
 bool has_length_limit(std::string_view type) {
   const std::string name = type_named(type).name;
@@ -33,6 +29,17 @@ bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
   return column.type.contains("serial") && std::ranges::none_of(migration, alters_sequence);
 }
 
+// A column with a new name suits both releases.
+Fix new_column_fix(const Context& context, const Action& action) {
+  const std::string column = sql_name(action.part);
+  return model_fix(
+      "use a new name",
+      fmt::format("ALTER TABLE {0} ADD COLUMN {1} {2}; UPDATE {0} SET {1} = {3}; ALTER TABLE {0} DROP COLUMN {4};",
+                  context.table_of(action), sql_name(made_name({action.part, "new"})),
+                  type_of(context.statement, action.position).value_or(ColumnType{}).name,
+                  using_of(context.statement, action).value_or(column), column));
+}
+
 // One column serves both releases, so one of them meets the other's type. Old code survives a wider type of the same
 // family. Whether new code survives the old type, only the author knows.
 Result<Stage> stage_of_swap(const Context& context, const Action& action) {
@@ -44,39 +51,27 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
   const bool keeps_values = !changed.converts && !type_change(context.schema, from, changed.type).narrows;
   if (keeps_values && context.answer == Stage::kPreDeploy) return Stage::kPreDeploy;
 
-  const std::string alter = "ALTER TABLE " + context.table_of(action);
-  const std::string column = sql_name(action.part);
-  const std::string other = sql_name(made_name({action.part, "new"}));
-  const std::string type = type_of(context.statement, action.position).value_or(ColumnType{}).name;
-  const std::string value = using_of(context.statement, action).value_or(column);
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      fmt::format("changes the type of {0}{1} to {2}. Does new code work with the old type? If so, pass --stage "
-                  "post_deploy: the column keeps its type until then, and everything that new code has written is "
-                  "converted like the old values.{3} A column with a new name suits both releases; write this instead, "
-                  "and split it: {4} ADD COLUMN {5} {6}; UPDATE {7} SET {5} = {8}; {4} DROP COLUMN {9};{10}",
-                  described(action), from.empty() ? "" : " from " + from, changed.type,
-                  keeps_values ? " If old code works with the new type, pass --stage pre_deploy." : "", alter, other,
-                  type, context.table_of(action), value, column,
-                  from.empty() ? " The old type is unknown; with --database, split can recognise a wider type." : ""));
+  std::vector<Fix> fixes{stage_fix("if so", Stage::kPostDeploy)};
+  if (keeps_values) fixes.push_back(stage_fix("if old code works with the new type", Stage::kPreDeploy));
+  fixes.push_back(with_condition("if not", new_column_fix(context, action)));
+  if (from.empty()) fixes.push_back(database_fix());
+  return context.ask(
+      "changes the type of " + described(action) + (from.empty() ? "" : " from " + from) + " to " + changed.type,
+      "Does new code work with the old type?", std::move(fixes));
 }
 
 // Joins the question about unique keys to that about the stage, since --stage answers both.
 Result<void> ask_about_swap(const Context& context, const Action& action, const Followers& followers,
                             const Result<Stage>& stage) {
   if (context.answer || followers.contested_key.empty()) return stage ? Result<void>() : std::unexpected(stage.error());
-  const std::string race = "From its build until the swap, a second index for " + followers.contested_key +
-                           " exists, and " + kUpsertRace + ".";
+  const std::string race = "While a second index for " + followers.contested_key + " exists, " + kUpsertRace;
   if (!stage) {
-    Error both = stage.error();
-    both.message += "\n" + race + " --stage accepts that too.";
-    return std::unexpected(std::move(both));
+    Diagnostic both = diagnostic_of(stage.error());
+    both.notes.push_back(race + ". --stage accepts that too.");
+    return std::unexpected(error_with(stage.error().reason, both));
   }
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      fmt::format("changes the type of {}, which is part of a unique key. {} If the application does not do "
-                  "that, or retries, pass --stage {}",
-                  described(action), race, to_string(*stage)));
+  return context.ask("changes the type of " + described(action) + ", which is part of a unique key. " + race,
+                     "Does the application avoid that, or retry?", {stage_fix("if so", *stage)});
 }
 
 // Whether the rows may not convert before the deployment: an earlier statement is yet to change them, or old code is
@@ -92,22 +87,25 @@ bool copies_after_deployment(const Context& context, const Action& action) {
 }
 
 Result<void> check_column_users(const Context& context, const Action& action, const Preconditions& preconditions) {
-  const auto refuse_for = [&](const ColumnUser& user, const std::string& advice) {
-    return context.refuse("SPLIT_REFUSED", "changes the type of " + described(action) +
-                                               ", which split cannot do safely because " + user.description() +
-                                               " depends on the column. " + advice);
+  const auto refuse_for = [&](const ColumnUser& user, std::vector<Fix> fixes) {
+    return context.refuse("changes the type of " + described(action) + ", which split cannot do safely because " +
+                              user.description() + " depends on the column",
+                          std::move(fixes));
   };
   const std::vector<ColumnUser> users = current_attachments(context).users_of(action.object, action.part);
   if (!users.empty()) {
     const ObjectKind kind = users.front().object.kind;
-    const char* advice = kind == ObjectKind::kPolicy ? kApplyUnsplit : kRemoveDependent;
-    return refuse_for(users.front(), kind == ObjectKind::kView ? kRecreateView : advice);
+    if (kind == ObjectKind::kView)
+      return refuse_for(users.front(),
+                        {edit_fix("in this migration, drop the view above this statement, and create it again below")});
+    return refuse_for(users.front(),
+                      kind == ObjectKind::kPolicy ? std::vector{maintenance_fix()} : fixes_for_dependent());
   }
   if (copies_after_deployment(context, action)) return {};
   for (const ColumnUser& user : context.directory.attachments().users_of(action.object, action.part)) {
     const bool is_dropped = is_relation(user.object.kind) && context.schema.was_dropped(user.object);
     if (is_dropped && std::ranges::count(preconditions.recreated_views, user.object.name) == 0)
-      return refuse_for(user, "Its DROP waits for the deployment; move that to an earlier release");
+      return refuse_for(user, {edit_fix("its DROP waits for the deployment; move that to an earlier release")});
   }
   return {};
 }
@@ -115,19 +113,23 @@ Result<void> check_column_users(const Context& context, const Action& action, co
 // Returns the guard of the first file.
 Result<std::string> check_conversion(const Context& context, const Action& action, const Preconditions& preconditions) {
   const std::string changes = "changes the type of " + described(action);
+  const KnownColumn* old = context.schema.column(action.object, action.part);
+  if (context.options.orm == Orm::kPrisma && old != nullptr &&
+      is_text_to_enum(context.schema, old->type, action.get<op::AlterColumnType>().type)) {
+    return context.refuse(changes + " from text to an enum: " + kPrismaCastsToEnum, {model_fix(kEnumUnderNewName)});
+  }
   SYZYGY_TRY(check_column_users(context, action, preconditions));
   const KnownTable* table = context.schema.find_table(action.object);
   const bool hides_rows = table != nullptr && table->forces_row_security;
-  auto guard = SYZYGY_TRY(guard_for(context, preconditions, changes, hides_rows ? kApplyUnsplit : kRemoveDependent));
+  auto guard = SYZYGY_TRY(
+      guard_for(context, preconditions, changes, hides_rows ? std::vector{maintenance_fix()} : fixes_for_dependent()));
   if (!preconditions.conversion.problem.empty()) {
-    const bool known = context.schema.column(action.object, action.part) != nullptr;
-    return context.refuse(
-        "SPLIT_REFUSED",
-        changes + ", and the conversion " + preconditions.conversion.problem +
-            ". A trigger would evaluate it in the application's sessions and could get other values. Write "
-            "a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or "
-            "to_date()" +
-            (known ? "" : "; if it already does, pass --database so that the column's type is known"));
+    std::vector fixes{edit_fix(
+        "write a USING expression that depends only on the row, for example with AT TIME ZONE 'UTC' or to_date()")};
+    if (context.schema.column(action.object, action.part) == nullptr) fixes.push_back(database_fix());
+    return context.refuse(changes + ", and the conversion " + preconditions.conversion.problem +
+                              ", so a trigger could compute other values",
+                          std::move(fixes));
   }
   const std::string& type = action.get<op::AlterColumnType>().type;
   if (context.schema.is_constrained_domain(type)) return refuse_domain(context, changes, type);
@@ -183,9 +185,8 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
                     : "gets its new type before the deployment. Old code may notice that in functions that take "
                       "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
   context.note("prepared statements that return " + described(action) +
-               " fail after the swap, and a prepared SELECT * also once the copy is added (\"cached plan must not "
-               "change result type\"); reconnect the application then, unless its driver prepares them again. "
-               "PgBouncer keeps such statements even when the application restarts: run RECONNECT on its console");
+               " fail after the swap, and a prepared SELECT * also after the first step, unless the driver prepares "
+               "them again; behind PgBouncer, run RECONNECT");
   const KnownColumn* known = context.schema.column(action.object, action.part);
   if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type))) {
     context.note("node-postgres and postgres.js return a bigint as a string, so " + described(action) +

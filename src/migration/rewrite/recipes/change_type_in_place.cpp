@@ -53,11 +53,10 @@ Replacement change_type_around_checks(const Context& context, const Action& acti
     const auto written = written_check(context, action, check->name);
     if (!written) {
       return context.refuse(
-          "SPLIT_REFUSED",
           "changes the type of " + described(action) + ", which makes PostgreSQL recheck " + check->name +
-              " for every row while blocking reads and writes, and no earlier migration defines that "
-              "constraint. Recipe: in one migration drop it, change the type, and add it again NOT VALID; "
-              "then run VALIDATE CONSTRAINT in a separate migration");
+              " for every row while blocking reads and writes, and no earlier migration defines that constraint",
+          {edit_fix("drop it, change the type, and add it again NOT VALID; then run VALIDATE CONSTRAINT in a separate "
+                    "migration")});
     }
     pieces.push_back(auxiliary_piece(stage, 0, table + " DROP CONSTRAINT " + name,
                                      obstacle_in(action_on(op::DropConstraint{}, action.object, check->name))));
@@ -89,23 +88,19 @@ Replacement change_type_without_rewrite(const Context& context, const Action& ac
   }
   if (work == TypeWork::kPartitions) {
     return context.refuse(
-        "SPLIT_REFUSED",
-        changes +
-            ", which makes PostgreSQL scan its partitions while blocking reads and writes. Recipe: apply the "
-            "statement unsplit during a maintenance window; or, if the application is safe without them, drop "
-            "the column's indexes and CHECKs in an earlier migration, and recreate them partition by "
-            "partition in a later one");
+        changes + ", which makes PostgreSQL scan its partitions while blocking reads and writes",
+        {maintenance_fix(), edit_fix("if the application is safe without them, drop the column's indexes and CHECKs "
+                                     "first, and later recreate them partition by partition")});
   }
   if (work != TypeWork::kChecks) {
-    return context.refuse("SPLIT_REFUSED",
-                          "restates the type of " + described(action) +
-                              ", which makes PostgreSQL rebuild its indexes while blocking reads and writes. "
-                              "Recipe: remove that part of the migration, which changes nothing");
+    return context.refuse("restates the type of " + described(action) +
+                              ", which makes PostgreSQL rebuild its indexes while blocking reads and writes",
+                          {edit_fix("remove that part of the migration, which changes nothing")});
   }
   std::optional<Stage> stage = context.unclear;
   if (has_stage) stage = is_pre(classified) ? Stage::kPreDeploy : Stage::kPostDeploy;
   if (!has_stage && change.alike) stage = change.narrows ? Stage::kPostDeploy : Stage::kPreDeploy;
-  if (!stage) return context.ask_for_stage(context.statement, classified.classification.why);
+  if (!stage) return context.ask_for_stage(classified.classification.why);
   return change_type_around_checks(context, action, *stage);
 }
 

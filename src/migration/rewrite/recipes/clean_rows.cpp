@@ -105,14 +105,13 @@ std::string dropped_input_of(const Context& context, const Action& change) {
   return {};
 }
 
+constexpr const char* kReadsUnclean = "Can new code read the rows as they are?";
+
 // `obstacle` says why it cannot run before the deployment.
 std::unexpected<Error> ask_about_cleanup(const Context& context, const Action& action, const std::string& obstacle) {
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      fmt::format("cleans rows of {} for a constraint that follows the deployment, and {}. If new code can "
-                  "read the rows as they are, pass --stage post_deploy; otherwise clean them in an earlier "
-                  "release",
-                  describe(action.object), obstacle));
+  return context.ask(
+      "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment, and " + obstacle,
+      kReadsUnclean, {stage_fix("if so", Stage::kPostDeploy), edit_fix("if not, clean them in an earlier release")});
 }
 
 // Replacing NULLs by a value from the same row gives the same result in batches as in one statement.
@@ -153,14 +152,14 @@ Replacement clean_early(const Context& context, const Action& action, const std:
                         bool only_nulls, bool repeats) {
   const std::string value = new_enum_value_in(context.statement, context.migration);
   if (!context.unclear && (!only_nulls || !value.empty())) {
-    return context.refuse(
-        "SPLIT_STAGE_NEEDED",
-        fmt::format("cleans rows of {} for a constraint that follows the deployment. If new code can read the rows as "
-                    "they are, pass --stage post_deploy. If it needs them clean, and old code tolerates {}, pass "
-                    "--stage pre_deploy, which runs the statement before the deployment {}",
-                    describe(action.object), value.empty() ? "that" : "the new enum value " + as_sql_text(value),
-                    repeats ? "and again afterwards"
-                            : "only, so that a row that old code writes later can stop the migration"));
+    return context.ask(
+        "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment", kReadsUnclean,
+        {stage_fix("if so", Stage::kPostDeploy),
+         stage_fix(
+             fmt::format("if not, and old code tolerates {}, clean before the deployment {}",
+                         value.empty() ? "that" : "the new enum value " + as_sql_text(value),
+                         repeats ? "and again afterwards" : "only (a later write of old code can stop the migration)"),
+             Stage::kPreDeploy)});
   }
   Piece early = batches ? as_principal(*batches) : Piece{};
   early.stage = Stage::kPreDeploy;

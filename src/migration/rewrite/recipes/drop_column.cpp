@@ -9,6 +9,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/reversal.h"
+#include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration::recipes {
@@ -69,6 +70,12 @@ Replacement drop_new_column(const Context& context, const Action& action) {
   return Pieces{std::move(*drop)};
 }
 
+// Whether a trigger computes the column from those that replace it.
+bool is_copied_back(const Context& context, const Action& action) {
+  return std::ranges::any_of(context.memory.moved | std::views::values,
+                             [&](const std::string& value) { return has_any_name(value, {&action.part, 1}, 0); });
+}
+
 Replacement drop_column(const Context& context, const Action& action, const ClassifiedAction&) {
   if (context.drops_what_was_added_apart(action)) return drop_new_column(context, action);
   const KnownTable* table = context.schema.table(action.object);
@@ -83,17 +90,22 @@ Replacement drop_column(const Context& context, const Action& action, const Clas
         });
     if (key) {
       return context.refuse(
-          "SPLIT_REFUSED",
-          "drops " + described(action) +
-              ", which is part of the primary key, so new code that omits it cannot insert. Recipe: give the "
-              "table another key first (build a unique index CONCURRENTLY, then ADD PRIMARY KEY USING "
-              "INDEX), release that, and drop the column in a later migration");
+          "drops " + described(action) + ", which is part of the primary key, so new code that omits it cannot insert",
+          {model_fix("release another key first (build a unique index CONCURRENTLY, then ADD PRIMARY KEY USING INDEX), "
+                     "and drop the column later")});
     }
   }
   auto drop = context.as_written(Stage::kPostDeploy, action);
   if (!drop) return context.not_taken_apart();
   Pieces pieces;
-  if (const auto given = context.given_default(action)) {
+  const auto given = context.given_default(action);
+  if (!given && column != nullptr && context.options.orm == Orm::kPrisma && !is_copied_back(context, action)) {
+    return ask_for_default(
+        context, action,
+        "drops " + described(action) + ", which old Prisma code requires in the rows that new code inserts",
+        "Which value do those rows get?", {default_fix("if old code never uses them", action, "NULL")});
+  }
+  if (given && !match_sql(*given, "NULL")) {
     SYZYGY_TRY(check_given_default(context, action, *given));
     pieces.push_back(drop_prelude(context, action, set_default_piece(context, Stage::kPreDeploy, action, *given)));
     if (column != nullptr) pieces.back().down.sql = context.alter_column(action) + " DROP DEFAULT";

@@ -88,23 +88,17 @@ Pieces before_and_after(const Context& context, const Action& action, const std:
 std::unexpected<Error> ask_about_fill(const Context& context, const std::string& fills, bool constant, bool repeatable,
                                       bool repeats) {
   if (constant) {
-    return context.refuse("SPLIT_STAGE_NEEDED",
-                          fills +
-                              ", and a row that is inserted without it during the deployment may come from either " +
-                              "release. Pass --stage pre_deploy to fill the rows that exist before the deployment" +
-                              (repeatable ? ", or --stage post_deploy to fill every row that is NULL afterwards" : ""));
+    std::vector fixes{stage_fix("those that exist before the deployment", Stage::kPreDeploy)};
+    if (repeatable) fixes.push_back(stage_fix("all that are NULL afterwards", Stage::kPostDeploy));
+    return context.ask(fills + ", but during the deployment either release may insert a row without it",
+                       "Which rows get the value?", std::move(fixes));
   }
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      fills +
-          " with an UPDATE that split cannot keep current while old code writes. Pass --stage pre_deploy "
-          "to run it before the deployment" +
-          (repeats ? " and again afterwards for rows that are still NULL" : " only") +
-          " (later changes to its inputs are not copied)" +
-          (repeatable ? ", or --stage post_deploy to run it only afterwards (until then new code finds "
-                        "the column unfilled)"
-                      : "") +
-          ". To miss no write, use a value and a condition that read only the row's existing columns");
+  std::vector fixes{edit_fix("read only the row's existing columns"),
+                    stage_fix(std::string(repeats ? "fill early, and NULLs again afterwards" : "fill early only") +
+                                  " (later changes to its inputs are not copied)",
+                              Stage::kPreDeploy)};
+  if (repeatable) fixes.push_back(stage_fix("fill late (new code finds it unfilled)", Stage::kPostDeploy));
+  return context.ask(fills + " with an UPDATE that split cannot keep current", "", std::move(fixes));
 }
 
 // Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
@@ -126,11 +120,9 @@ Replacement fill_as_staged(const Context& context, const Action& action, const s
   }
   if (before && repeats) return before_and_after(context, action, sql, *repeatable);
   if (!before && !repeatable) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        fills +
-            " and would overwrite what new code writes there if it ran after the deployment. Add the column "
-            "without a default and fill it with one UPDATE, or pass --stage pre_deploy");
+    return context.refuse(fills + " and would overwrite what new code writes there if it ran after the deployment",
+                          {edit_fix("add the column without a default, and fill it with one UPDATE"),
+                           stage_fix("fill early (later changes to its inputs are not copied)", Stage::kPreDeploy)});
   }
   for (const std::string& column : columns_of(action))
     context.memory.filled[apart_key(action.object, column)] = *context.unclear;
@@ -150,10 +142,10 @@ Replacement fill_once(const Context& context, const Action& action, const Classi
   if (!context.staged && !needs_upkeep) return std::nullopt;
   if (context.analysis.actions.size() > 1) {
     if (!is_pre(classified) || context.unclear == Stage::kPreDeploy) return std::nullopt;
-    return context.refuse("SPLIT_STAGE_NEEDED",
-                          "fills column " + update.assigned.front() + " of " + describe(action.object) +
-                              " as part of a larger statement, so rows that old code writes later would stay unfilled. "
-                              "Write the UPDATE as a statement of its own, or pass --stage pre_deploy to accept that");
+    return context.ask(
+        "fills column " + update.assigned.front() + " of " + describe(action.object) +
+            " as part of a larger statement, so rows that old code writes later would stay unfilled",
+        "", {edit_fix("write the UPDATE as a statement of its own"), stage_fix("accept that", Stage::kPreDeploy)});
   }
   const std::optional<std::string> repeatable = only_where_null(sql, update.assigned);
   const bool restricted = repeatable == sql;

@@ -167,45 +167,41 @@ void add_indexes_for_new_name(const Context& context, Pieces& pieces, const Acti
   context.memory.copies.insert(apart_key(rename.object, new_name_of(rename)));
 }
 
-std::unexpected<Error> ask_about_renamed_key(const Context& context, const Action& rename, bool can_copy_key) {
-  const std::string with_key =
-      fmt::format("--stage pre_deploy gives it a unique index, so ON CONFLICT on it works, but in either release {}. ",
-                  kUpsertRace);
-  return context.refuse(
-      "SPLIT_STAGE_NEEDED",
-      fmt::format("renames {}, which is part of a unique key. Until the post-deploy migrations {} is a copy. "
-                  "{}--stage post_deploy leaves it without the key, so ON CONFLICT on it fails. Otherwise keep "
-                  "the column's name, and change only what the code calls it",
-                  described(rename), new_name_of(rename), can_copy_key ? with_key : ""));
+bool renames_key(const Context& context, const Action& rename) {
+  return is_in_unique_key(context.schema, rename.object, rename.part) &&
+         is_in_unique_key(context.initial, rename.object, rename.part);
+}
+
+std::unexpected<Error> ask_about_renamed_key(const Context& context, const Action& rename) {
+  std::vector<Fix> answers{stage_fix("if not", Stage::kPostDeploy)};
+  if (std::ranges::any_of(indexes_for_new_name(context, rename), &Dependent::is_unique))
+    answers.push_back(stage_fix(std::string("if so, although ") + kUpsertRace, Stage::kPreDeploy));
+  return ask_about_bridge(context, "renames " + described(rename) + ", which is part of a unique key",
+                          "Does new code use ON CONFLICT on it?", std::move(answers));
 }
 
 Result<void> check_column_rename(const Context& context, const Action& action, const std::string& renames) {
   if (!context.options.bridge_renames) {
+    if (renames_key(context, action)) return ask_about_renamed_key(context, action);
     return context.refuse(
-        "SPLIT_REFUSED",
-        renames + " to " + new_name_of(action) +
-            ", but old code uses only the old name and new code only the new one. Recipe (expand, contract): add the "
-            "new column, have the code write both and read the new one, and drop the old one in a later release; or "
-            "pass --bridge-renames, which adds the new column and keeps both in sync with a trigger until post-deploy",
-        {{"flag", "--bridge-renames"}});
+        {.problem = renames + " to " + new_name_of(action) +
+                    ", but old code uses only the old name and new code only the new one",
+         .fixes = {split_fix("keep both names in sync until post-deploy", "--bridge-renames"), keep_name_fix()},
+         .metadata = {{"flag", "--bridge-renames"}, {"implied_by_steps", "true"}}});
   }
   const KnownColumn* known = context.schema.column(action.object, action.part);
   if (known == nullptr || known->type.empty() || known->type.contains("...")) {
-    return context.refuse("SPLIT_REFUSED",
-                          renames +
-                              ", but the bridge needs its type, which no earlier migration defines; pass "
-                              "--database to read it from the catalog");
+    return context.refuse(renames + ", but the bridge needs its type, which no earlier migration defines",
+                          {database_fix()});
   }
   if (context.schema.is_constrained_domain(known->type)) return refuse_domain(context, renames, known->type);
   const std::string ahead =
       context.directory.attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
   if (!ahead.empty()) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        renames + ", but an earlier migration has already given trigger function " + ahead + " the name " +
-            new_name_of(action) +
-            ", where it would find an outdated value until the rename ends. Recipe: move that CREATE OR "
-            "REPLACE FUNCTION into this migration");
+    return context.refuse(renames + ", but an earlier migration has already given trigger function " + ahead +
+                              " the name " + new_name_of(action) +
+                              ", where it would find an outdated value until the rename ends",
+                          {edit_fix("move that CREATE OR REPLACE FUNCTION into this migration")});
   }
   return {};
 }
@@ -214,7 +210,7 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   const std::string renames = "renames " + described(action);
   if (is_pre(classified)) {  // a column that this migration adds
     if (!context.memory.apart.contains(apart_key(action.object, action.part))) return std::nullopt;
-    return context.refuse("SPLIT_REFUSED", renames + ", which this migration adds; add it as " + new_name_of(action));
+    return context.refuse(renames + ", which this migration adds", {edit_fix("add it as " + new_name_of(action))});
   }
   SYZYGY_TRY(check_rename_is_statement(context));
   SYZYGY_TRY(check_column_rename(context, action, renames));
@@ -225,11 +221,8 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
                               .helper = new_name_of(action)};
   const std::vector<Dependent> indexes = indexes_for_new_name(context, action);
   for (const Dependent& index : indexes) preconditions.handled.push_back(renamed_index_name(index));
-  auto guard = SYZYGY_TRY(
-      guard_for(context, preconditions, renames, "Keep the column's name, and change only what the code calls it"));
-  if (!context.answer && is_in_unique_key(context.schema, action.object, action.part) &&
-      is_in_unique_key(context.initial, action.object, action.part))
-    return ask_about_renamed_key(context, action, std::ranges::any_of(indexes, &Dependent::is_unique));
+  auto guard = SYZYGY_TRY(guard_for(context, preconditions, renames, {keep_name_fix()}));
+  if (!context.answer && renames_key(context, action)) return ask_about_renamed_key(context, action);
 
   const Bridge bridge = renaming_bridge(context, action);
   // The old column keeps its constraints, indexes, default and privileges: it is the one that stays.

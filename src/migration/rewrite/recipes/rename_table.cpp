@@ -9,10 +9,13 @@
 namespace syzygy::migration::recipes {
 namespace {
 
-constexpr const char* kThroughView =
-    "A view can stand for the table, but these do not work on it: GROUP BY the primary key while selecting other "
-    "columns, ON CONFLICT ON CONSTRAINT, system columns such as xmin, MERGE before PostgreSQL 17, TRUNCATE and COPY. "
-    "If old code uses none of them, pass --stage pre_deploy; if new code uses none, pass --stage post_deploy";
+std::unexpected<Error> ask_about_view(const Context& context, const Action& rename) {
+  return ask_about_bridge(
+      context, "renames " + describe(rename.object) + " to " + new_name_of(rename) + ", so one release must use a view",
+      "Which release uses none of: GROUP BY the primary key while selecting other columns, ON "
+      "CONFLICT ON CONSTRAINT, xmin, MERGE before PostgreSQL 17, TRUNCATE, COPY?",
+      {stage_fix("old", Stage::kPreDeploy), stage_fix("new", Stage::kPostDeploy)});
+}
 
 // Inside a string literal that format() reads.
 std::string doubled(std::string_view text) {
@@ -71,30 +74,16 @@ std::string same_defaults(const std::string& view, const std::string& table) {
 Replacement rename_table(const Context& context, const Action& action, const ClassifiedAction& classified) {
   if (is_pre(classified)) return std::nullopt;
   SYZYGY_TRY(check_rename_is_statement(context));
-  if (!context.options.bridge_renames) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        "renames " + describe(action.object) + " to " + new_name_of(action) +
-            ", but old code uses only the old name and new code only the new one. Recipe: keep the name and "
-            "change only what the code calls it; or pass --bridge-renames, with which a view serves one of "
-            "the names until post-deploy",
-        {{"flag", "--bridge-renames"}});
-  }
   const bool name_reused = context.any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });
   const bool retyped = context.any_later({action.object.kind, action.object.schema, new_name_of(action)},
                                          [](const Action& later) { return later.is<op::AlterColumnType>(); });
   if (name_reused || retyped) {
-    return context.refuse(
-        "SPLIT_REFUSED",
-        "renames " + describe(action.object) + ", and a view under the old name would keep the migration from " +
-            (name_reused ? "reusing that name" : "changing a column's type") +
-            ". Do that in a later release, or leave the file unsplit and give it a stage with -- syzygy:stage");
+    return context.refuse("renames " + describe(action.object) +
+                              ", and a view under the old name would keep the migration from " +
+                              (name_reused ? "reusing that name" : "changing a column's type"),
+                          {model_fix("do that in a later release"), keep_name_fix(), unsplit_fix()});
   }
-  if (!context.answer) {
-    return context.refuse("SPLIT_STAGE_NEEDED", "renames " + describe(action.object) + " to " + new_name_of(action) +
-                                                    ", so one release must use a view during the deployment. " +
-                                                    kThroughView);
-  }
+  if (!context.options.bridge_renames || !context.answer) return ask_about_view(context, action);
   const bool before = context.answer == Stage::kPreDeploy;
   const ObjectName view_name{ObjectKind::kView, action.object.schema,
                              before ? action.object.name : new_name_of(action)};

@@ -10,10 +10,8 @@ Replacement set_not_null(const Context& context, const Action& action, const Cla
     const KnownColumn* column = context.schema.column(action.object, action.part);
     if (column != nullptr && column->not_null) return std::nullopt;
     return context.refuse(
-        "SPLIT_REFUSED",
-        "sets NOT NULL on " + described(action) +
-            " again, which scans the table while blocking reads and writes. Recipe: remove both DROP NOT "
-            "NULL and SET NOT NULL; changing the type or default needs neither");
+        "sets NOT NULL on " + described(action) + " again, which scans the table while blocking reads and writes",
+        {edit_fix("remove both DROP NOT NULL and SET NOT NULL; changing the type or default needs neither")});
   }
   if (context.schema.is_proved_not_null(action.object, action.part)) return std::nullopt;
   if (context.memory.proved_not_null.contains(apart_key(action.object, action.part))) {

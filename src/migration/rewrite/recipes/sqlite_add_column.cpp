@@ -1,5 +1,6 @@
 // ADD COLUMN in SQLite: a NOT NULL column needs a constant default, which then stays.
 #include "base/name.h"
+#include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/sql/clause_text.h"
 #include "migration/sql/sqlite_replay.h"
@@ -17,13 +18,11 @@ Replacement add_column_in_sqlite(const Context& context, const Action& action, c
   if (bridging) {
     const auto given = context.given_default(action);
     if (!given) {
-      return context.refuse(
-          "SPLIT_DEFAULT_NEEDED",
+      return ask_for_default(
+          context, action,
           "adds " + described(action) +
-              " as NOT NULL without a default, which SQLite rejects, and old code inserts rows without it. "
-              "Provide a constant value for those rows: --default " +
-              action.part + "=VALUE. The rows that exist get that value too",
-          {{"table", action.object.name}, {"column", action.part}});
+              " as NOT NULL without a default, which SQLite rejects, and old code inserts rows without it",
+          "Which constant do those rows get, and the rows that exist?");
     }
     expression = *given;
   } else if (added.fills_itself && !added.generated) {
@@ -32,14 +31,13 @@ Replacement add_column_in_sqlite(const Context& context, const Action& action, c
     return std::nullopt;
   }
   if (!is_sqlite_literal(expression)) {
-    return context.refuse("SPLIT_REFUSED",
-                          "adds " + described(action) + " with the default " + ascii_excerpt(expression) +
-                              ", but SQLite accepts only a constant default when adding a column to a "
-                              "non-empty table. Recipe: ADD COLUMN " +
-                              column + " without a default and without NOT NULL; UPDATE " + table + " SET " + column +
-                              " = " + ascii_excerpt(expression) + " WHERE " + column +
-                              " IS NULL; and, if rows inserted by old code also need the default, rebuild the "
-                              "table with the DEFAULT in a pre_deploy migration");
+    return context.refuse("adds " + described(action) + " with the default " + ascii_excerpt(expression) +
+                              ", but SQLite accepts only a constant default when adding a column to a non-empty table",
+                          {edit_fix("add it without a default and without NOT NULL, then",
+                                    "UPDATE " + table + " SET " + column + " = " + ascii_excerpt(expression) +
+                                        " WHERE " + column + " IS NULL;"),
+                           edit_fix("if rows that old code inserts need the default too, rebuild the table with it in "
+                                    "a pre_deploy migration")});
   }
   if (bridging || (context.options.drop_defaults && added.not_null)) {
     context.note("the default " + expression + " of " + described(action) +

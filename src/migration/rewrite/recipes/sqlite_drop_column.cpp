@@ -8,12 +8,10 @@ Replacement drop_column_in_sqlite(const Context& context, const Action& action, 
   const KnownColumn* known = context.schema.column(action.object, action.part);
   if (known == nullptr || !known->not_null || known->has_default) return std::nullopt;
   return context.refuse(
-      "SPLIT_REFUSED",
       "drops " + described(action) +
-          ", which is NOT NULL without a default, so new code that omits it cannot insert until it is "
-          "dropped. SQLite can change that only by rebuilding the table. Recipe: in an earlier pre_deploy "
-          "migration, rebuild the table (CREATE TABLE new, copy, DROP, RENAME) with the column nullable or "
-          "with a DEFAULT; run this one after the deployment");
+          ", which is NOT NULL without a default, so new code that omits it cannot insert until it is dropped",
+      {edit_fix("in an earlier pre_deploy migration, rebuild the table (CREATE TABLE new, copy, DROP, RENAME) with the "
+                "column nullable or with a DEFAULT")});
 }
 
 }  // namespace

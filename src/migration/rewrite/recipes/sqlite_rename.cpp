@@ -6,21 +6,17 @@ namespace {
 
 Replacement rename_in_sqlite(const Context& context, const Action& action, const ClassifiedAction&) {
   if (action.of_rebuild) return std::nullopt;
-  const std::string why = ", but old code uses only the old name and new code only the new one. Recipe: ";
+  const std::string why =
+      ", but old code uses only the old name and new code only the new one, and SQLite cannot bridge that";
   if (action.part.empty()) {
     return context.refuse(
-        "SPLIT_REFUSED",
-        "renames " + describe(action.object) + " to " + new_name_of(action) + why +
-            "keep the name and change only what the code calls it; or, over two releases, create the new table, "
-            "forward old code's writes to it with AFTER INSERT, UPDATE and DELETE triggers, copy the rows, and drop "
-            "the old table once no old code is running. SQLite has no writable views, so there is no --bridge-renames");
+        "renames " + describe(action.object) + " to " + new_name_of(action) + why,
+        {keep_name_fix(), edit_fix("create the new table, forward old code's writes to it with triggers, copy the "
+                                   "rows, and drop the old table in a later release")});
   }
-  return context.refuse(
-      "SPLIT_REFUSED",
-      "renames " + described(action) + " to " + new_name_of(action) + why +
-          "keep the name and change only what the code calls it; or (expand, contract) add the new column, "
-          "have the code write both and read the new one, and drop the old one in a later release. An SQLite "
-          "trigger cannot modify the inserted row, so there is no --bridge-renames");
+  return context.refuse("renames " + described(action) + " to " + new_name_of(action) + why,
+                        {keep_name_fix(), model_fix("add the new column, have the code write both and read the new "
+                                                    "one, and drop the old one in a later release")});
 }
 
 }  // namespace

@@ -7,11 +7,9 @@ namespace {
 Replacement create_index_in_sqlite(const Context& context, const Action& action, const ClassifiedAction&) {
   if (action.of_rebuild || constraint_kind(action) != ConstraintKind::kUnique) return std::nullopt;
   if (!context.unclear) {
-    return context.refuse(
-        "SPLIT_STAGE_NEEDED",
-        "creates a unique index on " + describe(action.on) +
-            ", which is safe before the deployment only if old code never writes duplicates, and after it "
-            "only if new code needs no ON CONFLICT on it. Pass --stage pre_deploy or --stage post_deploy");
+    return context.ask("creates a unique index on " + describe(action.on), "When can it run?",
+                       {stage_fix("if old code never writes duplicates", Stage::kPreDeploy),
+                        stage_fix("if new code needs no ON CONFLICT on it", Stage::kPostDeploy)});
   }
   return Pieces{principal_piece(*context.unclear)};
 }

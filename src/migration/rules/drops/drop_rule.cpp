@@ -17,6 +17,8 @@ namespace syzygy::migration {
 namespace drop_rule {
 namespace {
 
+constexpr const char* kCopyBothWays = "copy every row, and let triggers copy in both directions until the drop";
+
 bool may_remove_values(const Action& action) {
   const ObjectKind kind = action.object.kind;
   return action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::AlterColumnType, op::Call,
@@ -48,7 +50,7 @@ class Wording {
       case Doubt::Kind::kPartlyCopied:
         question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
         question.question = "May the other values be discarded?";
-        question.instead = "copy every row: the condition may name only the copy's inputs and its target";
+        question.instead = edit_fix("copy every row: the condition may name only the copy's inputs and its target");
         question.is_specific = true;
         return;
       case Doubt::Kind::kCopiedEarlier:
@@ -56,20 +58,20 @@ class Wording {
         question.problem = act() + ". " + there() + " copied it to " + other() +
                            " before an earlier deployment, and missed what old code wrote afterwards";
         question.question = "Is the copy complete nevertheless?";
-        question.instead = "correct the rows that differ, and drop it in a later release";
+        question.instead = edit_fix("correct the rows that differ, and drop it in a later release");
         return;
       case Doubt::Kind::kUnreadCode:
         question.problem = act() + ", and " + there() + " runs code that Syzygy cannot read, which may copy it";
-        question.instead = "write that code as plain SQL, or move the drop to a later release";
+        question.instead = edit_fix("write that code as plain SQL, or move the drop to a later release");
         return;
       case Doubt::Kind::kReplaced:
-        question.problem = act() + ", and the release adds " + other() + ", which could be meant to replace it";
+        question.problem = act() + ", and the release adds " + other() + ", which could replace it";
         question.instead = way_to_keep();
         return;
       case Doubt::Kind::kUnknownObject:
         question.problem = "may drop tables or columns that it does not name";
         question.question = "May their values be discarded?";
-        question.instead = "drop each of them with a statement of its own";
+        question.instead = edit_fix("drop each of them with a statement of its own");
         return;
     }
   }
@@ -99,7 +101,7 @@ class Wording {
     question.problem = act() + ", which " + there() + " reads to write " + other() +
                        ". No triggers keep both current, so a write during the rollout can be lost";
     question.question = "Is it certain that nothing writes either of them until then?";
-    question.instead = "copy every row, and let triggers copy in both directions until the drop";
+    question.instead = edit_fix(kCopyBothWays);
     const Flow& copy = *doubt_.copies.front();
     const Run& run = trace_.runs[copy.site.run];
     const Holder& target = holder(copy.target);
@@ -115,9 +117,10 @@ class Wording {
       if (std::ranges::any_of(doubt_.copies, &Flow::by_trigger)) write_one_way_copy(question);
     } else if (target.added->run == copy.site.run) {
       question.fill = run.migration;
-      if (run.migration != question.migration) question.instead = "run syzygy split " + for_shell(run.script->path);
+      if (run.migration != question.migration)
+        question.instead = {Fix::Kind::kCommand, "", "syzygy split " + for_shell(run.script->path)};
     } else {
-      question.instead = "add and fill the new column in one migration, and run syzygy split on it";
+      question.instead = edit_fix("add and fill the new column in one migration, and run syzygy split on it");
     }
   }
 
@@ -128,25 +131,26 @@ class Wording {
         ". Nothing copies back, so old code reads outdated values, and a write that sets one again is lost";
     question.question = kMayLoseWrites;
     const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
-    const std::string file = fill.steps_file ? for_shell(original_of(fill).up.path) + " " : "";
-    question.instead = "copy back: run syzygy split " + file + "with --reverse " +
-                       for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
+    const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
+    question.instead = split_fix("copy back", flag);
+    if (fill.steps_file && fill.steps_file != migrations_[question.migration].steps_file)
+      question.instead = {Fix::Kind::kCommand, "copy back", fill.steps_file->split_command() + " " + flag};
     question.is_specific = true;
   }
 
-  [[nodiscard]] std::string way_to_keep() const {
+  [[nodiscard]] Fix way_to_keep() const {
     const Holder& dropped = holder(drop_.holder);
     const Holder& added = holder(doubt_.other);
-    const std::string alter =
-        "replace the drop and the addition with: ALTER TABLE " + sql_name(holder(dropped.table).name) + " RENAME ";
+    const std::string replace = "replace the drop and the addition with";
+    const std::string alter = "ALTER TABLE " + sql_name(holder(dropped.table).name) + " RENAME ";
     if (dropped.table == drop_.holder && added.table == doubt_.other) {
-      if (added.name == dropped.name) return "keep the table, and change it with ALTER TABLE";
-      return alter + "TO " + sql_name(added.name.name) + ";";
+      if (added.name == dropped.name) return edit_fix("keep the table, and change it with ALTER TABLE");
+      return edit_fix(replace, alter + "TO " + sql_name(added.name.name) + ";");
     }
-    if (dropped.table != added.table) return "copy every row, and let triggers copy in both directions until the drop";
-    if (added.column == dropped.column) return "keep the column, and change it with ALTER TABLE";
-    return "fill the new column from it with an UPDATE, or " + alter + "COLUMN " + sql_name(dropped.column) + " TO " +
-           sql_name(added.column) + ";";
+    if (dropped.table != added.table) return edit_fix(kCopyBothWays);
+    if (added.column == dropped.column) return edit_fix("keep the column, and change it with ALTER TABLE");
+    return edit_fix("copy it with an UPDATE, or " + replace,
+                    alter + "COLUMN " + sql_name(dropped.column) + " TO " + sql_name(added.column) + ";");
   }
 
   Dialect dialect_;

@@ -33,7 +33,7 @@ struct DropQuestion {
   const Rule* answer = nullptr;                 // what an ignore comment should name
   std::string problem = {};
   std::string_view question = {};
-  std::string instead = {};
+  Fix instead = {};
   std::string names = {};  // that the reason of that comment must have; empty if the statement drops only one object
   // The migration with a fill that `split` can keep current in both directions.
   std::optional<std::size_t> fill = {};

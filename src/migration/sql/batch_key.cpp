@@ -1,24 +1,22 @@
-#include "applier/backfill/key_choice.h"
+#include "migration/sql/batch_key.h"
 
 #include <algorithm>
 #include <map>
 
-#include "db/quote.h"
-
-namespace syzygy::applier {
+namespace syzygy::migration {
 namespace {
 
-std::string why_not_in_batches(const migration::BatchedStatement& statement, const db::TableFacts& table) {
+std::string why_not_in_batches(const BatchedStatement& statement, const BatchedTable& table) {
   const std::string& name = statement.table_sql;
   switch (table.obstacle) {
-    case db::TableFacts::Obstacle::kNotATable:
+    case BatchedTable::Obstacle::kNotATable:
       return name + " is not a table. Change the table behind it instead";
-    case db::TableFacts::Obstacle::kChildTables:
+    case BatchedTable::Obstacle::kChildTables:
       return "other tables inherit from " + name +
              ", and its key does not cover them. Write a backfill for each table, with ONLY before the parent's name";
-    case db::TableFacts::Obstacle::kRules:
+    case BatchedTable::Obstacle::kRules:
       return "a rule rewrites statements on " + name + ". Remove the marker, or the rule";
-    case db::TableFacts::Obstacle::kNone:
+    case BatchedTable::Obstacle::kNone:
       break;
   }
   if (statement.deletes && table.refers_to_itself) {
@@ -34,13 +32,12 @@ std::string why_not_in_batches(const migration::BatchedStatement& statement, con
 }
 
 // A trigger that updates its own table may do so in the rows of a later batch, as a counter in a parent row does.
-std::string why_not_with_trigger(migration::Dialect dialect, const migration::BatchedStatement& statement,
-                                 const db::TableFacts::Trigger& trigger) {
-  const migration::SqlReferences references = migration::references_of(dialect, trigger.code);
-  if (std::ranges::find(references.changed, statement.table.name, &migration::ObjectName::name) ==
-      references.changed.end())
+std::string why_not_with_trigger(Dialect dialect, const BatchedStatement& statement,
+                                 const BatchedTable::Trigger& trigger) {
+  const SqlReferences references = references_of(dialect, trigger.code);
+  if (std::ranges::find(references.changed, statement.table.name, &ObjectName::name) == references.changed.end())
     return "";
-  for (const std::string& column : migration::columns_set_by(dialect, trigger.code, statement.table.name)) {
+  for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
     if (!statement.references.words.contains(column) && !statement.references.all_columns) continue;
     return "it uses column " + column + ", which the trigger " + trigger.name +
            " may change in other rows, so each batch would see the changes of the earlier ones. Remove the marker, or "
@@ -51,23 +48,29 @@ std::string why_not_with_trigger(migration::Dialect dialect, const migration::Ba
 
 }  // namespace
 
-std::expected<std::vector<std::string>, std::string> choose_key(migration::Dialect dialect,
-                                                                const migration::BatchedStatement& statement,
-                                                                const db::TableFacts& table,
+std::string why_not_with_any_key(Dialect dialect, const BatchedStatement& statement, const BatchedTable& table) {
+  std::string why = why_not_in_batches(statement, table);
+  for (const BatchedTable::Trigger& trigger : table.triggers) {
+    if (why.empty()) why = why_not_with_trigger(dialect, statement, trigger);
+  }
+  return why;
+}
+
+std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect, const BatchedStatement& statement,
+                                                                const BatchedTable& table,
                                                                 const std::vector<std::string>& wanted) {
-  if (std::string why = why_not_in_batches(statement, table); !why.empty()) return std::unexpected(std::move(why));
+  if (std::string why = why_not_with_any_key(dialect, statement, table); !why.empty())
+    return std::unexpected(std::move(why));
   std::map<std::string, std::string> set_by;
   for (const std::string& column : statement.assigned) set_by.emplace(column, "it");
-  for (const db::TableFacts::Trigger& trigger : table.triggers) {
-    if (std::string why = why_not_with_trigger(dialect, statement, trigger); !why.empty())
-      return std::unexpected(std::move(why));
-    for (const std::string& column : migration::columns_set_by(dialect, trigger.code, statement.table.name)) {
+  for (const BatchedTable::Trigger& trigger : table.triggers) {
+    for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
       set_by.emplace(column, "the trigger " + trigger.name);
     }
   }
   // An INTEGER PRIMARY KEY has three more names.
   for (const char* alias : {"rowid", "_rowid_", "oid"}) {
-    if (dialect != migration::Dialect::kSqlite || !set_by.contains(alias) || table.keys.empty()) continue;
+    if (dialect != Dialect::kSqlite || !set_by.contains(alias) || table.keys.empty()) continue;
     set_by.emplace(table.keys.front().front(), set_by.at(alias));
   }
   std::string changed;
@@ -81,33 +84,32 @@ std::expected<std::vector<std::string>, std::string> choose_key(migration::Diale
   if (!changed.empty()) return std::unexpected(changed + ", so a row could be changed twice or missed. " + kAddKey);
   return std::unexpected(
       (wanted.empty() ? statement.table_sql + " has no usable key"
-                      : "(" + migration::join_key(wanted) + ") is not a usable key of " + statement.table_sql) +
+                      : "(" + join_key(wanted) + ") is not a usable key of " + statement.table_sql) +
       ". Batches need an ascending primary key or unique index without NULLs, expressions, generated or "
       "floating-point columns. " +
       kAddKey);
 }
 
-DefinitionCheck::DefinitionCheck(migration::Dialect dialect, const migration::BatchedStatement& statement,
-                                 const db::TableFacts& table)
+DefinitionCheck::DefinitionCheck(Dialect dialect, const BatchedStatement& statement, const BatchedTable& table)
     : dialect_(dialect), side_effects_(table.cascades_to), called_once_(statement.references.subquery_functions) {
-  for (const db::TableFacts::Trigger& trigger : table.triggers) {
-    const migration::SqlReferences references = migration::references_of(dialect, trigger.code);
-    for (const migration::ObjectName& changed : references.changed) side_effects_.insert(changed.name);
+  for (const BatchedTable::Trigger& trigger : table.triggers) {
+    const SqlReferences references = references_of(dialect, trigger.code);
+    for (const ObjectName& changed : references.changed) side_effects_.insert(changed.name);
   }
   follow(statement.references);
 }
 
-void DefinitionCheck::follow(const migration::SqlReferences& references) {
-  for (const migration::ObjectName& relation : references.read) {
-    if (seen_.insert(db::quoted_name(relation)).second) next_.relations.push_back(relation);
+void DefinitionCheck::follow(const SqlReferences& references) {
+  for (const ObjectName& relation : references.read) {
+    if (seen_.insert(relation.schema + '\n' + relation.name).second) next_.relations.push_back(relation);
   }
   for (const std::string& function : references.functions) {
     if (seen_.insert(function + "()").second) next_.functions.push_back(function);
   }
 }
 
-std::string DefinitionCheck::why_not(const db::Definition& definition, bool indirect) {
-  using Kind = db::Definition::Kind;
+std::string DefinitionCheck::why_not(const UsedDefinition& definition, bool indirect) {
+  using Kind = UsedDefinition::Kind;
   const bool is_relation = definition.kind == Kind::kTarget || definition.kind == Kind::kRelation;
   const std::string name = definition.name + (is_relation ? "" : "()");
   if (definition.kind == Kind::kTarget || (is_relation && side_effects_.contains(name))) {
@@ -117,18 +119,16 @@ std::string DefinitionCheck::why_not(const db::Definition& definition, bool indi
            "earlier migration";
   }
   if (definition.kind == Kind::kVolatileFunction && called_once_.contains(definition.name)) {
-    return "a subquery " + migration::unrepeatable_text("the volatile function " + name) +
-           ", or declare the function STABLE";
+    return "a subquery " + unrepeatable_text("the volatile function " + name) + ", or declare the function STABLE";
   }
   // A view is a subquery of the statement.
-  migration::SqlReferences inner =
-      migration::references_of(dialect_, is_relation ? "(" + definition.code : definition.code);
-  if (!inner.clock.empty()) return name + " " + migration::uses_clock_text(dialect_, inner.clock);
-  if (is_relation && !inner.unrepeatable.empty()) return name + " " + migration::unrepeatable_text(inner.unrepeatable);
+  SqlReferences inner = references_of(dialect_, is_relation ? "(" + definition.code : definition.code);
+  if (!inner.clock.empty()) return name + " " + uses_clock_text(dialect_, inner.clock);
+  if (is_relation && !inner.unrepeatable.empty()) return name + " " + unrepeatable_text(inner.unrepeatable);
   if (is_relation) called_once_.merge(inner.subquery_functions);
   inner.read.insert(inner.read.end(), inner.changed.begin(), inner.changed.end());
   follow(inner);
   return "";
 }
 
-}  // namespace syzygy::applier
+}  // namespace syzygy::migration

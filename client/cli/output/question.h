@@ -1,0 +1,16 @@
+// question.h - asks the author of a migration to choose one of a problem's fixes.
+#pragma once
+
+#include <cstddef>
+#include <iosfwd>
+#include <optional>
+
+#include "migration/rules/diagnostic.h"
+
+namespace syzygy::cli {
+
+// Returns the fix with its placeholders filled; nullopt after an empty line, or at the end of the input.
+std::optional<migration::Fix> choose_fix(const migration::Diagnostic& question, std::size_t columns, std::istream& in,
+                                         std::ostream& out);
+
+}  // namespace syzygy::cli

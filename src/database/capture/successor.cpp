@@ -1,0 +1,106 @@
+#include "capture/successor.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "capture/recording.h"
+#include "migration/source/markers.h"
+#include "migration/sql/analysis.h"
+#include "migration/sql/white_space.h"
+
+namespace syzygy::capture {
+namespace {
+
+constexpr auto kCapturedDialect = migration::Dialect::kPostgres;
+
+migration::Script script_in(const std::string& text) {
+  auto marked = migration::read_markers(kCapturedDialect, text, "");
+  return marked ? std::move(marked->up) : migration::Script{};
+}
+
+std::vector<migration::Statement> statements_of_file(const std::string& text) {
+  return migration::split_statements(kCapturedDialect, text, "").value_or(std::vector<migration::Statement>{});
+}
+
+bool is_binding(std::string_view line) {
+  return line.starts_with("-- syzygy:record ") || line.starts_with("-- source ");
+}
+
+bool is_about_file(std::string_view line) {
+  return line.starts_with("-- syzygy:stage ") || line.starts_with("-- syzygy:ignore-file ");
+}
+
+template <class Chosen>
+std::string lines_where(const std::string& text, Chosen chosen) {
+  std::string lines;
+  for (const migration::Line& line : migration::lines_of(text)) {
+    if (chosen(line.text)) lines.append(line.text).append("\n");
+  }
+  return lines;
+}
+
+// The digest does not cover the session's settings, which come first.
+bool has_captured_statements(const std::string& text) {
+  RecordedMigration recorded{.record = {}, .transactions = {{}}};
+  std::vector<std::string>& changes = recorded.transactions.front();
+  for (const migration::Statement& one : statements_of_file(text)) {
+    if (!analyze_statement(kCapturedDialect, one.text)
+             .actions.front()
+             .is<migration::op::Begin, migration::op::Commit>())
+      changes.push_back(one.text);
+  }
+  const std::string digest = script_in(text).captured.digest;
+  while (!matches_shapes(recorded, digest)) {
+    if (changes.empty() ||
+        !is_setting(kCapturedDialect, changes.front(), analyze_statement(kCapturedDialect, changes.front())))
+      return false;
+    changes.erase(changes.begin());
+  }
+  return true;
+}
+
+std::string with_new_binding(const std::string& old, const std::string& captured) {
+  std::string text;
+  std::string binding = lines_where(captured, is_binding);
+  for (const migration::Line& line : migration::lines_of(old))
+    text += is_binding(line.text) ? std::exchange(binding, "") : std::string(line.text) + "\n";
+  return text;
+}
+
+std::string with_old_comments(const std::string& old, const std::string& captured) {
+  const auto old_lines = migration::lines_of(old);
+  std::map<std::string, std::string> comments;  // by statement
+  for (const migration::Statement& one : statements_of_file(old)) {
+    std::string& above = comments[migration::token_text(kCapturedDialect, one.text)];
+    for (std::size_t i = one.place.line - 1;
+         i-- > 0 && old_lines[i].text.starts_with("--") && !is_binding(old_lines[i].text);) {
+      if (!is_about_file(old_lines[i].text)) above.insert(0, std::string(old_lines[i].text) + "\n");
+    }
+  }
+  std::map<std::size_t, std::string> by_line;
+  for (const migration::Statement& one : statements_of_file(captured))
+    by_line[one.place.line] += std::exchange(comments[migration::token_text(kCapturedDialect, one.text)], "");
+  std::string text = lines_where(old, is_about_file);
+  std::size_t number = 0;
+  for (const migration::Line& line : migration::lines_of(captured))
+    text.append(by_line[++number]).append(line.text).append("\n");
+  return text;
+}
+
+}  // namespace
+
+std::string tool_id_of(const migration::SourceFile& file) {
+  const migration::Captured captured = script_in(file.text).captured;
+  return captured.records.size() == 1 && !captured.digest.empty() ? captured.records.front().id : "";
+}
+
+std::optional<std::string> successor_of(const migration::SourceFile& old, const std::string& captured) {
+  if (script_in(old.text).captured.digest == script_in(captured).captured.digest)
+    return with_new_binding(old.text, captured);
+  if (!has_captured_statements(old.text)) return std::nullopt;
+  return with_old_comments(old.text, captured);
+}
+
+}  // namespace syzygy::capture

@@ -1,0 +1,44 @@
+// refusal.h - why `split` stops at a statement, and what its author can do. Pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "migration/rules/diagnostic.h"
+#include "migration/rules/verdict.h"
+#include "migration/sql/statements.h"
+
+namespace syzygy::migration {
+
+struct Refusal {
+  std::string reason = "SPLIT_REFUSED";
+  std::string problem = {};
+  std::string question = {};
+  std::vector<Fix> fixes = {};
+  std::map<std::string, std::string> metadata = {};
+};
+
+inline std::unexpected<Error> refusal_at(Dialect dialect, const std::string& path, const Statement& statement,
+                                         Refusal refusal) {
+  const Diagnostic diagnostic{.file = path,
+                              .place = statement.place,
+                              .problem = std::move(refusal.problem),
+                              .statement = excerpt(dialect, statement.text, kObjectionStatementBytesMax),
+                              .question = std::move(refusal.question),
+                              .fixes = std::move(refusal.fixes)};
+  return std::unexpected(error_with(std::move(refusal.reason), diagnostic, std::move(refusal.metadata)));
+}
+
+// Fixes that several refusals offer. offer_unsplit_stages() replaces the first with the stages that break no release.
+inline Fix unsplit_fix() { return {Fix::Kind::kMarker, "leave the file unsplit, and add", "-- syzygy:stage STAGE"}; }
+inline Fix maintenance_fix() { return edit_fix("apply it unsplit during a maintenance window"); }
+inline Fix keep_name_fix() { return model_fix("keep the name, and change only what the code calls it"); }
+inline Fix database_fix() { return split_fix("read the database's catalog", "--database URL"); }
+inline std::vector<Fix> either_stage() {
+  return {stage_fix("if old code tolerates it", Stage::kPreDeploy),
+          stage_fix("if new code works without it", Stage::kPostDeploy)};
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,160 @@
+#include "workflow/edit/split_drafts.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/text.h"
+#include "migration/rewrite/answers.h"
+#include "migration/rewrite/refusals.h"
+#include "migration/rewrite/steps_binding.h"
+#include "migration/rewrite/steps_layout.h"
+#include "migration/source/text.h"
+#include "migration/sql/white_space.h"
+#include "workflow/project.h"
+
+namespace syzygy::workflow {
+namespace {
+
+Draft refused(std::string reason, std::vector<migration::Diagnostic> refusals) {
+  return {.verdict = {.refusals = std::move(refusals), .notes = {}, .only_asks = false, .questions = {}},
+          .reason = std::move(reason)};
+}
+
+Draft refused(const Error& error) { return refused(error.reason, {migration::diagnostic_of(error)}); }
+
+}  // namespace
+
+// Steps without trailing blanks survive a commit hook. Those that have some may have run, and must stay as they are.
+SplitDrafts::SplitDrafts(SplitSubject subject) : of_(std::move(subject)), input_(of_.migration) {
+  const auto has_blanks = [](const migration::GeneratedStep& step) {
+    const std::string_view text = trim(step.up.text, "\n");
+    return trim(migration::without_trailing_blanks(migration::Dialect::kPostgres, text), "\n") != text;
+  };
+  if (of_.writes_steps && !(input_.steps_file && std::ranges::any_of(input_.steps_file->steps, has_blanks)))
+    input_.up.text = migration::without_trailing_blanks(dialect_of(of_.config), input_.up.text);
+}
+
+Draft SplitDrafts::with(const SplitAnswers& answers) const {
+  auto options = options_with(answers);
+  if (!options) return refused(options.error());
+  if (auto losses = losses_of(of_.migration, of_.migrations, *options, of_.project); !losses.empty())
+    return refused("NEEDS_DECISION", std::move(losses));
+  Draft draft = draft_of(*options, answers);
+  if (draft.files.empty() && draft.is_refused() && draft.verdict.only_asks) {
+    options->record_stage = true;  // --stage, if given, is the answer
+    draft = draft_of(*options, answers);
+  }
+  if (draft.split.parts.empty() && !draft.is_refused() && of_.migration.steps_file) {
+    options->keeps_single_step = true;
+    if (Draft single = draft_of(*options, answers); keeps_first_step(single)) return single;
+  }
+  return draft;
+}
+
+bool SplitDrafts::keeps_following(const SplitAnswers& answers) const {
+  return std::ranges::count(answers, "--fill", &SplitAnswer::flag) == 0 && !of_.is_stale &&
+         has_unasked_fills(of_.migration);
+}
+
+Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& answers) const {
+  auto options = SYZYGY_TRY(split_options_of(of_.config, answers));
+  SYZYGY_TRY(check_recorded_reverses(of_.migration, options));
+  if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
+  options.writes_steps = of_.writes_steps;
+  options.orm = orm_of(of_.migration);
+  options.effects = of_.schema.effects;
+  options.proposed_reverses = of_.proposed_reverses;
+  if (of_.schema.database) options.catalogue = &*of_.schema.database;
+  options.earlier = {of_.migrations.data(), &of_.migration};
+  options.later = {&of_.migration + 1, of_.migrations.data() + of_.migrations.size()};
+  return options;
+}
+
+Draft SplitDrafts::draft_of(const migration::SplitOptions& options, const SplitAnswers& answers) const {
+  const auto attempt = [&](migration::SplitOptions assumed) -> Result<migration::SplitVerdict> {
+    assumed.record_stage = true;
+    auto split = SYZYGY_TRY(split_migration(input_, of_.schema.directory, assumed));
+    auto draft = SYZYGY_TRY(laid_out(std::move(split), assumed, answers));
+    return std::move(draft.verdict);
+  };
+  const auto scoped = migration::with_scoped_answers(input_, options, attempt);
+  if (!scoped) return refused(scoped.error());
+  auto split = split_migration(input_, of_.schema.directory, *scoped);
+  if (!split) {
+    const auto as_typed = [&](const migration::SplitOptions& typed) -> Result<migration::SplitVerdict> {
+      const auto assumed = SYZYGY_TRY(migration::with_scoped_answers(input_, typed, attempt));
+      return attempt(assumed);
+    };
+    auto questions = migration::with_later_questions(split.error(), options, as_typed);
+    for (migration::Diagnostic& one : questions) offer_unsplit_stages(one, of_.migration, of_.migrations, options);
+    return refused(split.error().reason, std::move(questions));
+  }
+  if (auto note = note_on_shared_answer(input_, options, *scoped)) split->notes.push_back(*note);
+  auto draft = laid_out(std::move(*split), *scoped, answers);
+  return draft ? std::move(*draft) : refused(draft.error());
+}
+
+Result<Draft> SplitDrafts::laid_out(migration::SplitResult split, const migration::SplitOptions& options,
+                                    const SplitAnswers& answers) const {
+  std::set<std::string> paths{of_.migration.up.path};
+  const std::vector<migration::SplitSource> sources = std::move(split.sources);
+  if (split.parts.empty())
+    return Draft{
+        std::move(split), {}, judge_split(of_.migration, of_.migrations, paths, sources, options, of_.project)};
+  auto laid = SYZYGY_TRY(
+      of_.writes_steps ? steps_file_of(split, options, answers)
+                       : lay_out(of_.listing, of_.format.name, options.dialect, of_.migrations, of_.migration, split));
+  if (laid.empty() && of_.writes_steps) return Draft{std::move(split)};
+  migration::Listing listing = of_.listing;
+  for (const migration::LaidFile& one : laid) {
+    add_to_listing(one, listing);
+    paths.insert((listing.path / one.name).string());
+  }
+  const auto after = SYZYGY_TRY(migration::read_listing(listing, source_options(of_.config)));
+  return Draft{std::move(split), std::move(laid),
+               judge_split(of_.migration, after, paths, sources, options, of_.project)};
+}
+
+// None if the file is there already. A new binding alone is no reason to write it, unless the old one is stale.
+Result<std::vector<migration::LaidFile>> SplitDrafts::steps_file_of(const migration::SplitResult& split,
+                                                                    const migration::SplitOptions& options,
+                                                                    const SplitAnswers& answers) const {
+  const std::string flags = flags_to_record(options, split, !keeps_following(answers));
+  auto file = SYZYGY_TRY(lay_out_steps(of_.listing, of_.format, of_.migration, split, flags,
+                                       static_cast<migration::StepsFormat>(of_.config.steps_format)));
+  if (!of_.is_stale && has_current_steps(of_.migration) &&
+      file.bytes == migration::without_binding_and_digests(file.was))
+    return std::vector<migration::LaidFile>{};
+  if (!binding_) binding_ = migration::binding_of(options.dialect, of_.migrations, of_.migration);
+  binding_->used_database = options.catalogue != nullptr;
+  file.bytes = with_digests(with_binding(std::move(file.bytes), *binding_), options.dialect, of_.migration,
+                            stages_to_record(answers, options.dialect, of_.migration));
+  return std::vector{std::move(file)};
+}
+
+// A correction may leave only the first step. A database that has run it recognises it only as a step, so the steps
+// file must stay.
+bool SplitDrafts::keeps_first_step(const Draft& draft) const {
+  const migration::StepsFile& old = *of_.migration.steps_file;
+  if (draft.split.parts.empty() || old.steps.empty() || draft.is_refused()) return false;
+  if (draft.files.empty()) return true;
+  const auto now =
+      migration::read_steps_file(dialect_of(of_.config), draft.files.front().bytes, old.path, of_.migration);
+  return !now.steps.empty() && migration::same_file(now.steps.front().up.content, old.steps.front().up.content);
+}
+
+void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing) {
+  if (!laid.name.ends_with(".sql")) {
+    listing.others[laid.name] = laid.bytes;
+    return;
+  }
+  auto place = std::ranges::lower_bound(listing.files, laid.name, {}, &migration::SourceFile::name);
+  if (place == listing.files.end() || place->name != laid.name) {
+    place = listing.files.insert(place, {laid.name, listing.path / laid.name, {}, {}});
+  }
+  place->text = migration::clean_text(laid.bytes, laid.name).value_or(laid.bytes);
+  place->bytes = place->text == laid.bytes ? "" : laid.bytes;
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,63 @@
+// split_drafts.h - what `split` would write for one migration, with a given set of answers. Writes and reports nothing.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "migration/rewrite/layout.h"
+#include "migration/rewrite/split_verdict.h"
+#include "workflow/check/problem.h"
+#include "workflow/edit/schema_before.h"
+#include "workflow/edit/split_answers.h"
+
+namespace syzygy::workflow {
+
+struct Draft {
+  migration::SplitResult split = {};
+  std::vector<migration::LaidFile> files = {};  // that differ from the directory's
+  migration::SplitVerdict verdict = {};         // its refusals include those of the recipes
+  std::string reason = "SPLIT_REFUSED";         // of the first refusal
+
+  [[nodiscard]] bool is_refused() const { return !verdict.refusals.empty(); }
+};
+
+// The migration, and the directory around it.
+struct SplitSubject {
+  const Config& config;
+  const migration::Listing& listing;
+  const migration::Format& format;
+  const std::vector<migration::Migration>& migrations;  // as written
+  const migration::Migration& migration;                // one of them
+  const SchemaBefore& schema;
+  const migration::ProjectVerdict& project;
+  std::vector<migration::Reverse> proposed_reverses;
+  bool writes_steps;  // instead of migrations
+  bool is_stale;
+};
+
+class SplitDrafts {
+ public:
+  explicit SplitDrafts(SplitSubject subject);
+
+  [[nodiscard]] Draft with(const SplitAnswers& answers) const;
+
+ private:
+  [[nodiscard]] Result<migration::SplitOptions> options_with(const SplitAnswers& answers) const;
+  [[nodiscard]] Draft draft_of(const migration::SplitOptions& options, const SplitAnswers& answers) const;
+  [[nodiscard]] Result<Draft> laid_out(migration::SplitResult split, const migration::SplitOptions& options,
+                                       const SplitAnswers& answers) const;
+  [[nodiscard]] Result<std::vector<migration::LaidFile>> steps_file_of(const migration::SplitResult& split,
+                                                                       const migration::SplitOptions& options,
+                                                                       const SplitAnswers& answers) const;
+  [[nodiscard]] bool keeps_first_step(const Draft& draft) const;
+  [[nodiscard]] bool keeps_following(const SplitAnswers& answers) const;
+
+  SplitSubject of_;
+  migration::Migration input_;                              // of the recipes
+  mutable std::optional<migration::StepsBinding> binding_;  // costs a replay, so it is computed on first use
+};
+
+// Adds or replaces the file.
+void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing);
+
+}  // namespace syzygy::workflow
