@@ -49,11 +49,23 @@ class FaultyAdviceTest(unittest.TestCase):
         self.assertIn("no progress", self.faults("rename-column/1", "s/--bridge-renames/--allow-triggers/"))
 
     def test_a_marker_that_is_refused_afterwards(self):
-        edit = "/^With/d; s/Neither stage.*/Add -- syzygy:stage pre_deploy/"
-        self.assertIn("was not announced", self.faults("prisma/added-and-removed", edit))
+        edit = "s/: -- syzygy:stage post_deploy/: -- syzygy:stage pre_deploy/"
+        self.assertIn("was not announced", self.faults("drizzle/unique-and-drop", edit))
+
+    def test_a_command_that_forgets_an_earlier_answer(self):
+        edit = "s/ --stage [0-9]+=[a-z_]+( --stage)/\\1/"
+        self.assertIn("leads back to a question that was answered", self.faults("alembic/two-types", edit))
+
+    def test_a_placeholder_in_the_last_fix(self):
+        edit = "s/(or: .*: -- syzygy:stage) post_deploy/\\1 STAGE/"
+        self.assertIn("cannot be applied as printed", self.faults("unbatched-update/1", edit))
 
     def test_a_waiver_that_does_not_name_its_harm(self):
         self.assertIn("old code: fails", self.faults("rename-table/1", "s/(old|new|running) code|one release/something/g", applies=True))
+
+    def test_a_fix_that_does_not_declare_its_loss(self):
+        faults = self.faults("alembic/filled-column", "s/; misses old code.s changes/ in old code and new code/", applies=True)
+        self.assertRegex(faults, "login=once: a write is lost")
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 import itertools
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from random import Random
 
@@ -23,15 +23,26 @@ _MIGRATOR = Migrator("postgres", "UTC", "ISO, MDY")
 _STATEMENTS_OF_EACH_RELEASE = 12
 _FIRST_NUMBER = 1000
 _WIDENED_SEQUENCE = re.compile(r"_seq\"? is 'bigint .*, expected 'integer ")  # with its serial column, as docs/split.md says
-# A waiver names a harm if it says which release may suffer it.
+# A waiver declares a harm during the rollout if it says which release may suffer it.
 _NAMES = {
     "old code": re.compile(r"old (or new )?code|running code|(both|either|one) release|old release"),
-    "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)"),
+    "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)|a write of \S+ is rejected"),
 }
+_LOST_WRITE = "a write is lost"
+_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|discarded|overwrites)\b")
+# The values in the end also differ, with no write lost, if a statement that changes them runs before instead of after a write.
+_CHANGED_VALUES = re.compile(r"(updates|inserts|deletes) rows .* may depend on|keep the old default")
+
+
+def _declares(waiver: str, harm: Violation) -> bool:
+    if harm.aspect == _LOST_WRITE:
+        return bool(_LOSS.search(waiver) or _CHANGED_VALUES.search(waiver))
+    names = _NAMES.get(harm.aspect.split(":")[0])
+    return bool(names and (names.search(waiver) or (not harm.aspect.endswith("fails") and _LOSS.search(waiver))))
 
 
 class _CannotJudge(Exception):
-    """PostgreSQL rejects the original migration, even on empty tables, or it gives each database other values."""
+    """PostgreSQL rejects the original migration, even on empty tables, it gives each database other values, or it skips hidden rows."""
 
 
 class Server:
@@ -71,19 +82,18 @@ class Judge:
         self._template = server.template_for(subject, checkout)
         self.kept = self.waived = 0  # releases that keep the contract, and those that do a harm which their waiver named
 
-    def __call__(self, draft: Draft, waivers: list[str]) -> None:
+    def __call__(self, draft: Draft, waivers: tuple[str, ...]) -> None:
         try:
             with ExitStack() as stack:
-                _Trial(self._server, self._template, stack, draft, Random(self._name), self._trace).run(self._checkout)
-            self.kept += 1
+                harms = list(_Trial(self._server, self._template, stack, draft, Random(self._name), self._trace).run(self._checkout))
         except _CannotJudge:
-            self._trace("not judged")
-        except Violation as violation:
-            names = _NAMES.get(violation.aspect.split(":")[0])
-            if not names or not any(names.search(waiver) for waiver in waivers):
-                raise
-            self._trace(f"waived: {violation.aspect}: {violation.detail}")
-            self.waived += 1
+            return self._trace("not judged")
+        for harm in harms:
+            if not any(_declares(waiver, harm) for waiver in waivers):
+                raise harm
+            self._trace(f"waived: {harm.aspect}: {harm.detail}")
+        self.waived += bool(harms)
+        self.kept += not harms
 
 
 class _Trial:
@@ -117,7 +127,8 @@ class _Trial:
         if not self._original_succeeds() or run_statements(database, _MIGRATOR, self._original):
             raise _CannotJudge
 
-    def run(self, checkout: Checkout) -> None:
+    def run(self, checkout: Checkout) -> Iterator[Violation]:
+        """Continues after a harm, so that a waived failure hides no lost write."""
         migrated = self._copy()
         self._apply_original(migrated)
         catalog = read_catalog(migrated.client)
@@ -127,24 +138,34 @@ class _Trial:
 
         _migrate(checkout, subject, "--pre-deploy")
         for _ in range(_STATEMENTS_OF_EACH_RELEASE):
-            self._old.run(subject, self._trace, may_commit=self._original_succeeds)
-        self._old.compare(subject, "the pre-deploy stage")
+            yield from _harm_of(self._old.run, subject, self._trace, self._original_succeeds)
+        yield from _harm_of(self._old.compare, subject, "the pre-deploy stage")
 
         self._apply_original(self._reference)
         new = Code(False, self._reference, self._script, self._rng, self._numbers)
         new.exemptions = self._old.exemptions
-        new.compare(subject, "the pre-deploy stage")
+        yield from _harm_of(new.compare, subject, "the pre-deploy stage")
         for _ in range(_STATEMENTS_OF_EACH_RELEASE):
-            new.run(subject, self._trace)
+            yield from _harm_of(new.run, subject, self._trace)
 
         _migrate(checkout, subject, "--post-deploy")
-        new.compare(subject, "the post-deploy stage", in_the_end=True)
+        for harm in _harm_of(new.compare, subject, "the post-deploy stage", in_the_end=True):
+            yield Violation(_LOST_WRITE, harm.detail)
         for difference in schema_differences(read_catalog(subject.client), catalog):
             if not _WIDENED_SEQUENCE.search(difference.detail):
                 raise Violation(f"in the end: wrong {difference.aspect}", difference.detail)
 
 
+def _harm_of(action: Callable[..., None], *arguments: object, **options: object) -> Iterator[Violation]:
+    try:
+        action(*arguments, **options)
+    except Violation as violation:
+        yield violation
+
+
 def _migrate(checkout: Checkout, database: Database, stage: str) -> None:
     ended = checkout.syzygy("migrate", "--local", "--database", database.url("postgres"), stage)
+    if "would be affected by row-level security policy" in ended.err:
+        raise _CannotJudge
     if ended.code != 0:
         raise Violation(f"migrate {stage} exits {ended.code}", ended.err)

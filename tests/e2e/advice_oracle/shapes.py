@@ -1,6 +1,7 @@
 """Everyday changes, in the form in which each migration tool generates them."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from .subjects import Subject
 
@@ -130,6 +131,11 @@ ALTER TABLE "users" ALTER COLUMN "score" SET NOT NULL;
 
 
 def tool_shapes() -> Iterator[Subject]:
-    yield from (Subject(f"prisma/{name}", (_PRISMA_TABLES,), sql, "prisma") for name, sql in _PRISMA.items())
-    yield from (Subject(f"drizzle/{name}", (_TABLES,), sql, "drizzle") for name, sql in _DRIZZLE.items())
-    yield from (Subject(name, (_TABLES,), sql) for name, sql in _OTHERS.items())
+    """Each also with steps files, where `syzygy split` prepares the whole branch."""
+    subjects = [
+        *(Subject(f"prisma/{name}", (_PRISMA_TABLES,), sql, "prisma") for name, sql in _PRISMA.items()),
+        *(Subject(f"drizzle/{name}", (_TABLES,), sql, "drizzle") for name, sql in _DRIZZLE.items()),
+        *(Subject(name, (_TABLES,), sql) for name, sql in _OTHERS.items()),
+    ]
+    yield from subjects
+    yield from (replace(subject, name=f"steps/{subject.name}", steps_files=True) for subject in subjects)

@@ -17,6 +17,7 @@ class Subject:
     earlier: tuple[str, ...]  # the migrations of earlier releases
     sql: str
     format: str = "plain"  # or prisma, or drizzle
+    steps_files: bool = False
 
     def file(self, index: int) -> str:
         return f"2026010100000{index}_step/migration.sql" if self.format == "prisma" else f"000{index}_step.sql"

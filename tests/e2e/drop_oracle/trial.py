@@ -1,6 +1,7 @@
 """Takes a release through `split`, `check` and, if it passes, both stages."""
 
 import json
+import re
 import shlex
 from contextlib import closing
 from dataclasses import dataclass, field
@@ -19,6 +20,7 @@ from .releases import Release
 
 EXPLAINING_RULES = ("replaced-column", "copy-loses-writes", "fill-loses-writes", "overwritten-writes", "one-way-copy")
 _MASKING_RULES = ("truncate", "delete-everything")  # a project may turn these off, which accepts no loss of a copied value
+_ABOUT_COPIED_DROP = re.compile(r" reads to write | before an earlier deployment|, from which a trigger computes ")  # drop_rule.cpp
 _FILES_APART = 100  # leaves numbers for the files of split
 
 
@@ -144,7 +146,7 @@ class _Trial:
 
 def _rule_of(problem: dict[str, Any]) -> str:
     """The field names the comment that answers it, which for a copy is also that of an explaining rule."""
-    return "dropped-data" if "syzygy explain dropped-data" in problem["message"] else problem["rule"] or problem["reason"]
+    return "dropped-data" if _ABOUT_COPIED_DROP.search(problem["message"]) else problem["rule"] or problem["reason"]
 
 
 def _id_of(path: str) -> str:

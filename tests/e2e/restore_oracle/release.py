@@ -14,7 +14,7 @@ from .database import Database, Writer, Wrong
 
 _GRANT_ADVICE = re.compile(r"have an administrator run: (.*?;)")
 _IGNORE_ADVICE = re.compile(r"-- syzygy:ignore ([a-z-]+) because")
-_LINT_WARNING = re.compile(r"syzygy: warning: .*\nThe statement: .*\n")
+_LINT_WARNING = re.compile(r"syzygy: .*warning: .* \[[a-z-]+\]\n(?:  .*\n)+")
 _TRANSIENT = ("division by zero", "was lost; no migration was committed")
 _FAILURES_MAX = 5
 

@@ -4,6 +4,7 @@ import json
 import re
 from dataclasses import dataclass, field, replace
 
+from ..support.diagnostics import diagnostics_in
 from ..support.site import Ended
 from .cases import Case
 from .migrations import File, steps_in
@@ -12,7 +13,7 @@ from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, STEPS_FILE, Files, Wo
 
 REFUSED = 65
 _STAGES = ("post_deploy", "pre_deploy")
-_RACE_ONLY = "or retries, pass --stage pre_deploy"
+_RACE_ONLY = "Does the application avoid that, or retry?"
 
 
 @dataclass(frozen=True)
@@ -77,14 +78,18 @@ def answer(split: Ended, flags: list[str], offers: list[list[str]], preferred_st
 
 def with_declared_drop(sql: str, split: Ended) -> str | None:
     """With the comment that the refusal asks for, if the values are not copied once. The oracle for drops tests that question."""
-    asked = re.search(r"\.sql:(\d+):\d+: drops .*(-- syzygy:ignore (?:dropped-data|one-way-copy) because .*REASON)", split.err)
-    if split.code != REFUSED or not asked or "only in some rows" in asked[0]:
-        return None
-    lines = sql.splitlines(keepends=True)
-    above = int(asked[1]) - 1
-    if above > 0 and lines[above - 1] == asked[2] + "\n":
-        raise Violation("split fails", f"it asks again: {split.err.strip()}")
-    return "".join([*lines[:above], asked[2] + "\n", *lines[above:]])
+    for asked in diagnostics_in(split.err) if split.code == REFUSED else []:
+        comment = re.search(r"-- syzygy:ignore (?:dropped-data|one-way-copy) because .*REASON", asked.text)
+        if not comment or not asked.problem.startswith("drops "):
+            continue
+        if "only in some rows" in asked.problem:
+            return None
+        lines = sql.splitlines(keepends=True)
+        above = asked.line - 1
+        if above > 0 and lines[above - 1] == comment[0] + "\n":
+            raise Violation("split fails", f"it asks again: {split.err.strip()}")
+        return "".join([*lines[:above], comment[0] + "\n", *lines[above:]])
+    return None
 
 
 def _heed_note(split: Ended, flags: list[str], case: Case) -> list[str]:

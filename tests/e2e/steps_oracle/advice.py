@@ -11,11 +11,11 @@ _COMMANDS = (
     r"syzygy withdraw .*",
     r"syzygy abandon (?!.*--by-hand).*",
     r"syzygy history adopt[^\n]*?(?=\.?$|\. | \()",
-    r"(?:again, run|again): (syzygy split .*)",
+    r"(?:again, run|again|^  fix): (syzygy split\b.*)",
     r"[Rr]un (syzygy split [\w/.]+(?: --bridge-renames)?)",
     r"rm migrations/\S+",
 )
-_FLAGS = (r"pass (--bridge-renames)", r"(--stage post_deploy)", r"pass (--stage pre_deploy)")
+_ANSWERS = (r": (syzygy split .*--stage (?:\d+=)?post_deploy.*)", r": (syzygy split \S+ --.*)")
 
 
 class DeadEnd(AssertionError):
@@ -36,7 +36,7 @@ def follow(project: Project, command: str) -> list[str]:
         assert done.code == EXIT_REFUSED, f"{command} exits {done.code}"
         said = done.out + done.err
         if command.startswith("syzygy split"):
-            command += " " + _first(tuple(flag for flag in _FLAGS if not re.search(flag.removeprefix("pass "), command)), command, said)
+            command = _first(_ANSWERS, command, said)
             continue
         if command.startswith("syzygy history adopt") and "pass --at ID" in said:
             command += f" --at {project.last_migration()}"

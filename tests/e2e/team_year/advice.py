@@ -47,7 +47,7 @@ def repair_database(environment: Environment, release: Release, said: str) -> bo
 
 def follow_check(repository: Repository, said: str, applied: set[str]) -> None:
     """For a branch that has deleted or edited merged migrations: withdraws or corrects those that are pending, and restores the others."""
-    for id, problem in re.findall(r"migrations/(\d+)_\w+\.sql: this migration is already on main(.*\n.*\n.*)", said):
+    for id, problem in re.findall(r"migrations/(\d+)_\w+\.sql: error: this migration is already on main(.*(?:\n  .*)+)", said):
         command = re.search(r"git checkout [^)\n]*\.sql" if id in applied else r"syzygy withdraw .*", problem)
         assert command, f"check does not say what to do about {id}:\n{said}"
         done = repository.shell(with_reason(command[0]))
