@@ -16,6 +16,7 @@ from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 from . import projects, refusals
+from .lengths import judge_lengths
 from .releases import Outcome, Rows, Shipment
 from .trial import Options, Report, examine
 
@@ -123,9 +124,12 @@ def main() -> int:
             if arguments.list:
                 arguments.list.write_text(listing(reports))
     print_total(reports)
+    shipments = (shipment for report in reports for shipment in report.shipments.values())
+    figures, too_long = judge_lengths([one for shipment in shipments for one in shipment.diagnostics.values()])
+    print("", *figures, *(f"FAILED: {fault}" for fault in too_long), sep="\n")
     if failed := [report.project for report in reports if report.faults]:
         print(f"{len(failed)} failed; to rerun them: SYZYGY_CORPUS='{' '.join(sorted(failed))}' ./dev check corpus")
-    return 1 if failed else 0
+    return 1 if failed or too_long else 0
 
 
 if __name__ == "__main__":

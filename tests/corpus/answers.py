@@ -3,23 +3,27 @@
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from itertools import pairwise
+
+from tests.e2e.support.diagnostics import Diagnostic, split_arguments
 
 STAGES = ("post_deploy", "pre_deploy")
-SWITCHES = ("--bridge-renames", "--allow-triggers", "--allow-published")
-IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because (?:(.+?: )(?=REASON))?")
+SWITCHES = ("--bridge-renames", "--allow-triggers", "--allow-published", "--organize")
+WITH_VALUE = ("--stage", "--default", "--fill")
+IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because (.+: )?REASON")
 # A stage answers these rules, or nothing does, so no comment names them in the listing.
 COUNTED_RULES = frozenset({"broken-trigger", "recreated-table", "rejecting-trigger"})
 # Such a comment answers no question, but accepts that a release breaks.
-ACCEPTS_BREAK = re.compile(r"(?i)if no running code is affected")
+ACCEPTS_BREAK = re.compile(r"if no running code is affected|if it runs nevertheless")
 
 # The line in the original, or 0 for the whole file; the rule to ignore; the names with which its reason must begin.
 Comment = tuple[int, str, str]
+# An expression for a column; the flag says that the migration drops it.
+ValueFor = Callable[[str, bool], str]
 
 
 @dataclass(frozen=True)
 class Answers:
-    flags: tuple[str, ...] = ()  # of split
+    flags: tuple[str, ...] = ()  # of split, each as one word
     stage: str = ""  # of the whole file, which is then not split
     comments: frozenset[Comment] = frozenset()
 
@@ -37,20 +41,19 @@ class Answers:
             )
         return b"\n".join(lines)
 
-    def with_flags(self, refusal: str, value_for: Callable[[str], str]) -> list["Answers"]:
-        """The ways to add the flags that a refusal of split names."""
-        return [replace(self, flags=(*self.flags, *more)) for more in self._advised_flags(refusal, value_for)]
+    def with_flags(self, refusals: list[Diagnostic], value_for: ValueFor) -> list["Answers"]:
+        """Answers all questions with their first new flags, or all with their last. post_deploy comes before pre_deploy."""
+        offers = [offered for refusal in refusals if (offered := self._offered_flags(refusal, value_for))]
+        choices = (tuple(dict.fromkeys(flag for offered in offers for flag in offered[index])) for index in (0, -1))
+        return [replace(self, flags=(*self.flags, *more)) for more in dict.fromkeys(choices) if more]
 
-    def with_comments(self, messages: list[str], path: str) -> list["Answers"]:
-        """With every ignore comment that the messages advise for that file; empty if none is new."""
-        advised = {
-            (self._original_line(line), rule, names) for message in messages for line, rule, names in _advised_comments(message, path)
-        }
+    def with_comments(self, problems: list[Diagnostic], path: str) -> list["Answers"]:
+        """With every ignore comment that the problems advise for that file; empty if none is new."""
+        advised = {(self._original_line(line), rule, names) for one in problems for line, rule, names in _advised_comments(one, path)}
         if advised <= self.comments:
             return []
         # The comments move the lines, so split must ask again about those that a flag names.
-        by_line = {index + offset for index, flag in enumerate(self.flags) if re.match(r"\d+=", flag) for offset in (-1, 0)}
-        flags = tuple(flag for index, flag in enumerate(self.flags) if index not in by_line)
+        flags = tuple(flag for flag in self.flags if not re.match(r"--stage=\d+=", flag))
         return [replace(self, flags=flags, comments=self.comments | advised)]
 
     def _original_line(self, line: int) -> int:
@@ -58,32 +61,35 @@ class Answers:
             line -= line > max(above, 1)
         return line
 
-    def _advised_flags(self, refusal: str, value_for: Callable[[str], str]) -> list[list[str]]:
-        flags = [flag for flag in SWITCHES if flag in refusal and flag not in self.flags]
-        for name in dict.fromkeys(re.findall(r"--default (\S+)=(?:EXPRESSION|VALUE)", refusal)):
-            if not any(flag.startswith(f"--default={name}=") for flag in self.flags):
-                flags.append(f"--default={name}={value_for(name.split('.')[-1])}")
-        if "--fill " in refusal and "--fill=follow" not in self.flags:
-            flags.append("--fill=follow")
-        if flags:
-            return [flags]
-        if "--stage" in refusal and "--stage" not in self.flags:
-            return [["--stage", stage] for stage in STAGES]
-        if confirmations := [answer for answer in re.findall(r"If so, pass --stage (\d+=\w+)", refusal) if answer not in self.flags]:
-            return [[word for answer in dict.fromkeys(confirmations) for word in ("--stage", answer)]]
-        return [["--organize"]] if "--organize" in refusal and "--organize" not in self.flags else []
+    def _offered_flags(self, refusal: Diagnostic, value_for: ValueFor) -> list[list[str]]:
+        """For each of its commands, the flags that are not repeated answers."""
+        given = {_subject_of(flag) for flag in self.flags}
+        offers = []
+        for fix in refusal.fixes:
+            words = iter(split_arguments(fix) or ())
+            flags = [f"{word}={next(words)}" if word in WITH_VALUE else word for word in words if word in SWITCHES + WITH_VALUE]
+            if new := [_with_value(flag, refusal, value_for) for flag in flags if _subject_of(flag) not in given]:
+                offers.append(new)
+        return sorted(offers, key=lambda flags: any(flag.endswith("pre_deploy") for flag in flags))
 
 
-def _advised_comments(message: str, path: str) -> list[Comment]:
-    """Each advice is about the nearest place on its own line of the message, or else the last one before it."""
-    comments, line = [], 0
-    # A comment inside a block has no effect, and the message does not say where the block begins.
-    for text, following in pairwise([*message.splitlines(), ""]):
-        places = list(re.finditer(rf"{re.escape(path)}:(\d+)", text))
-        for advice in IGNORE_ADVICE.finditer(text):
-            if places:
-                line = int(min(places, key=lambda place: abs(place.start() - advice.start()))[1])
-            if (advice[1] or line) and not ACCEPTS_BREAK.search(text):
-                comments.append((0 if advice[1] or following.startswith("The statement: DO ") else line, advice[2], advice[3] or ""))
-        line = int(places[-1][1]) if places else line
+def _subject_of(flag: str) -> str:
+    """The flag with its line or column, and without the answer."""
+    return re.match(r"--[a-z-]+(?:=[^=]+(?==))?", flag)[0]
+
+
+def _with_value(flag: str, refusal: Diagnostic, value_for: ValueFor) -> str:
+    if not (found := re.fullmatch(r"(--default=(.*)=)EXPRESSION", flag)):
+        return flag
+    return found[1] + value_for(found[2].split(".")[-1].strip('"'), refusal.problem.startswith("drops "))
+
+
+def _advised_comments(problem: Diagnostic, path: str) -> list[Comment]:
+    comments = []
+    for fix in problem.fixes:
+        advice = IGNORE_ADVICE.search(fix)
+        if advice and not ACCEPTS_BREAK.search(fix) and (advice[1] or problem.file.endswith(path)):
+            # A comment inside a block has no effect, and the message does not say where the block begins.
+            is_for_file = advice[1] or problem.statement.startswith("DO ")
+            comments.append((0 if is_for_file else problem.line, advice[2], advice[3] or ""))
     return comments

@@ -36,5 +36,5 @@ def save(refusals: Refusals) -> None:
 
 
 def _summary(message: str) -> str:
-    """The first sentence, without the advice."""
-    return re.split(r"\. (?=[A-Z(])", message, maxsplit=1)[0]
+    """The first sentence, without the severity and the fixes."""
+    return re.split(r"\. (?=[A-Z(])| fix: ", message.replace(": error: ", ": ", 1), maxsplit=1)[0]

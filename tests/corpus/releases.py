@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
+from tests.e2e.support.diagnostics import Diagnostic, diagnostics_in
+
 from .answers import COUNTED_RULES, STAGES, Answers
 from .catalogue import read_catalogue
 from .checkout import Checkout
@@ -43,9 +45,14 @@ class Shipment:
     outcome: Outcome = Outcome.REFUSED
     questions: list[str] = field(default_factory=list)
     refusal: str = ""
+    diagnostics: dict[str, Diagnostic] = field(default_factory=dict)  # the first for each problem that check or split has reported
     rows: Rows = Rows.NOT_TRIED
     requests: int = 0  # of old and new code between the stages
     faults: list[str] = field(default_factory=list)  # on generated rows; they leave the outcome as it is
+
+
+def _summary(refusal: Diagnostic) -> str:
+    return f"{refusal.file}:{refusal.line}:{refusal.column}: {refusal.problem}" if refusal.line else refusal.problem
 
 
 @dataclass
@@ -76,11 +83,18 @@ class Release:
             self._migrate(self.database)
         return self.shipment
 
-    def _check(self) -> list[str]:
-        """The messages of its problems."""
+    def _check(self) -> list[Diagnostic]:
+        """Its problems."""
         self.verdict = self.syzygy.run("check", "--base", "HEAD", "--output", "json", codes=(0, REFUSED)).json()
         self.counted |= {problem["rule"] for problem in self.verdict.get("problems", ())} & COUNTED_RULES
-        return [problem["message"] for problem in ([self.verdict["error"]] if "error" in self.verdict else self.verdict["problems"])]
+        problems = [self.verdict["error"]] if "error" in self.verdict else self.verdict["problems"]
+        # The text output also has the severity.
+        return self._record([diagnostics_in(problem["message"].replace(": ", ": error: ", 1))[0] for problem in problems])
+
+    def _record(self, diagnostics: list[Diagnostic]) -> list[Diagnostic]:
+        for one in diagnostics:
+            self.shipment.diagnostics.setdefault(one.problem, one)
+        return diagnostics
 
     def _migrate(self, database: Database, *flags: str) -> None:
         self.syzygy.run("migrate", "--local", "--database", database.url, *flags)
@@ -93,9 +107,9 @@ class Release:
         self._migrate(database, "--pre-deploy")
         self._post_deploy(database)
 
-    def _answer(self, problems: list[str]) -> Answers | None:
+    def _answer(self, problems: list[Diagnostic]) -> Answers | None:
         """Follows the advice until check passes, and leaves the checkout so. Only if split cannot help does it set the file's stage."""
-        self.shipment.refusal = problems[0]
+        self.shipment.refusal = _summary(problems[0])
         value_for = cache(self._value_for)
         for attempts in ([Answers()], [Answers(stage=stage) for stage in STAGES]):
             for answers in attempts:
@@ -103,8 +117,10 @@ class Release:
                 self.checkout.edit(answers.edited, {self.id: answers.stage} if answers.stage else {})
                 split = None if answers.stage else self.syzygy.run("split", "--since", "HEAD", *answers.flags, codes=(0, REFUSED))
                 if split and split.code == REFUSED:
-                    self.shipment.refusal = split.message
-                    further = answers.with_flags(split.err, value_for) or answers.with_comments([split.err], self.migration.path)
+                    said = diagnostics_in(split.err)
+                    refusals = self._record([one for one in said if one.severity == "error"] or said)
+                    self.shipment.refusal = _summary(refusals[-1])
+                    further = answers.with_flags(refusals, value_for) or answers.with_comments(refusals, self.migration.path)
                 elif left := self._check() if self.checkout.is_edited() else problems:
                     further = answers.with_comments(left, self.migration.path)
                 else:
@@ -112,7 +128,9 @@ class Release:
                 attempts += [one for one in further if one not in attempts][: MAX_ATTEMPTS - len(attempts)]
         return None
 
-    def _value_for(self, column: str) -> str:
+    def _value_for(self, column: str, is_dropped: bool) -> str:
+        if is_dropped:
+            return self.database.value_for(column, self.migration.sql)
         with self._replayed() as original:
             return original.value_for(column, self.migration.sql)
 

@@ -16,12 +16,14 @@ from ..corpus.catalogue import read_catalogue
 from ..corpus.contract import Contract
 from ..corpus.databases import Comparison, PostgresDatabase, SqliteDatabase, temporary
 from ..corpus.formats import FORMATS, Migration
+from ..corpus.lengths import judge_lengths
 from ..corpus.projects import Project, git
 from ..corpus.rehearsal import Rehearsal
 from ..corpus.releases import Outcome
 from ..corpus.trial import Options, Report, examine
 from ..corpus.workload import Nulls
 from .support.cli import help_of
+from .support.diagnostics import Diagnostic, diagnostics_in
 from .support.postgres import Postgres
 from .support.processes import ScratchDirectory
 
@@ -88,21 +90,59 @@ class ListTest(unittest.TestCase):
 
 
 class AnswersTest(unittest.TestCase):
+    @staticmethod
+    def question(*fixes: str, place: str = "db/2.sql:1:1", problem: str = "adds it") -> list[Diagnostic]:
+        return diagnostics_in(f"{place}: error: {problem}\n  1 | SELECT\n  Is it so?\n  fix: " + "\n  or: ".join(fixes))
+
+    def flags(self, answers: Answers, questions: list[Diagnostic]) -> list[tuple[str, ...]]:
+        return [one.flags for one in answers.with_flags(questions, lambda column, is_dropped: f"{column}:{is_dropped}")]
+
     def test_a_column_follows_an_input_that_stays(self) -> None:
-        (answers,) = Answers().with_flags("Pass one of:\n  --fill b=follow: inserts\n  --fill b=once: inserts", str)
-        self.assertEqual((answers.flags, answers.questions), (("--fill=follow",), ["--fill"]))
+        question = self.question("all: syzygy split db/2.sql --fill b=follow", "inserts: syzygy split db/2.sql --fill b=once")
+        answers = Answers().with_flags(question, str)[0]
+        self.assertEqual((answers.flags, answers.questions), (("--fill=b=follow",), ["--fill"]))
+
+    def test_only_new_flags_are_added(self) -> None:
+        command = "syzygy split db/2.sql --bridge-renames --stage"
+        given = Answers(("--bridge-renames",))
+        found = self.flags(given, self.question(f"{command} 3=pre_deploy", f"{command} 3=post_deploy"))
+        self.assertEqual(found, [("--bridge-renames", "--stage=3=post_deploy"), ("--bridge-renames", "--stage=3=pre_deploy")])
+        self.assertEqual(self.flags(Answers(found[0]), self.question(f"{command} 3=post_deploy")), [])
+
+    def test_a_dropped_column_gets_a_value_of_its_type_or_else_null(self) -> None:
+        command = "syzygy split db/2.sql --default a.b="
+        question = self.question(f"{command}EXPRESSION", f"if unused: {command}NULL", problem="drops it")
+        self.assertEqual(self.flags(Answers(), question), [("--default=a.b=b:True",), ("--default=a.b=NULL",)])
 
     def test_comments_go_above_the_named_lines_of_the_original(self) -> None:
-        first = "db/2.sql:2:1: copies. If so, add above the statement: -- syzygy:ignore one-way-copy because REASON"
-        second = "db/2.steps:9:1: drops.\nAdd -- syzygy:ignore late-drop because REASON above db/2.sql:4, and split again"
-        breaks = "db/2.sql:1:1: renames. Or, if no running code is affected, add: -- syzygy:ignore rename-column because REASON"
-        (answers,) = Answers(("--bridge-renames", "--stage", "3=pre_deploy")).with_comments([first, breaks], "2.sql")
-        (answers,) = answers.with_comments([second], "2.sql")
+        copy = "if so, add above it: -- syzygy:ignore one-way-copy because REASON"
+        breaks = self.question("if no running code is affected, add above it: -- syzygy:ignore rename-column because REASON")
+        given = Answers(("--bridge-renames", "--stage=3=pre_deploy"))
+        (answers,) = given.with_comments([*self.question(copy, place="db/2.sql:2:1"), *breaks], "2.sql")
+        (answers,) = answers.with_comments(
+            self.question("add above it: -- syzygy:ignore late-drop because REASON", place="db/2.sql:4:1"), "2.sql"
+        )
         self.assertRegex(answers.edited(b"a\nb\nc").decode(), "^a\n-- syzygy:ignore one-way-copy .*\nb\n-- syzygy:ignore late-drop .*\nc$")
         self.assertEqual(answers.questions, ["--bridge-renames", "late-drop", "one-way-copy"])
-        (whole,) = answers.with_comments(["db/2.steps:3:1: add to db/2.sql: -- syzygy:ignore-file lock-table because REASON"], "2.sql")
+        in_steps = self.question("add to db/2.sql: -- syzygy:ignore-file lock-table because REASON", place="db/2.steps:3:1")
+        (whole,) = answers.with_comments(in_steps, "2.sql")
         self.assertRegex(whole.edited(b"a\nb\nc").decode(), "^-- syzygy:ignore-file lock-table .*\na\n")
-        self.assertEqual(answers.with_comments([first.replace(":2:", ":3:")], "2.sql"), [])
+        self.assertEqual(answers.with_comments(self.question(copy, place="db/2.sql:3:1"), "2.sql"), [])
+
+
+class LengthTest(unittest.TestCase):
+    @staticmethod
+    def question(words: int) -> list[Diagnostic]:
+        return diagnostics_in(f"2.sql:1:1: error:{' word' * (words - 5)}\n  Why?\n  fix: this")
+
+    def test_the_limits(self) -> None:
+        figures, faults = judge_lengths(self.question(60) * 20 + self.question(150))
+        self.assertEqual((figures[0], faults), ("words in 21 questions: median 60, maximum 150", []))
+        self.assertRegex(*judge_lengths(self.question(151))[1], "^151 words exceed 150")
+
+    def test_short_refusals_do_not_hide_long_questions(self) -> None:
+        diagnostics = self.question(61) * 20 + diagnostics_in("2.sql: error: no") * 50
+        self.assertEqual(judge_lengths(diagnostics)[1], ["the median of questions exceeds 60 words"])
 
 
 class Repository(unittest.TestCase):
@@ -142,6 +182,7 @@ class TrialTest(Repository):
         self.assertEqual(report.faults, [])
         self.assertEqual(report.outcomes, dict.fromkeys(Outcome, 1))
         self.assertEqual(list(report.refusals), ["10_rename_type.up.sql"])
+        self.assertTrue(any(one.question for one in report.shipments["4_change_rows.up.sql"].diagnostics.values()))
 
     def test_a_signal_and_an_internal_error(self) -> None:
         self.assertIn("died from SIGKILL", self.faults(syzygy=self.wrapped("init", "os.kill(os.getpid(), 9)")))
