@@ -6,7 +6,7 @@ from tests.e2e.support.diagnostics import Diagnostic
 
 MEDIAN_WORDS_MAX = 60
 WORDS_MAX = 150
-SAMPLE_MIN = 20  # the median of fewer diagnostics says more about a project than about the program
+SAMPLE_MIN = 300  # the median of fewer diagnostics says more about some projects than about the program
 
 
 def words_in(diagnostic: Diagnostic) -> int:

@@ -67,7 +67,9 @@ class SplitTest(BranchTest):
         self.split("-- syzygy:ignore late-unique-drop because sizes stay unique\n" + both.format("text"), "post_deploy")
 
     def test_questions_that_are_asked_together_can_be_answered_together_or_apart(self):
-        self.assertRegex(self.split(UPDATE + CONVERT, code=REFUSED), r"(?s)--stage 1=post_deploy\n.*:2:1: error: changes the type.*--stage 2=")
+        self.assertRegex(
+            self.split(UPDATE + CONVERT, code=REFUSED), r"(?s)--stage 1=post_deploy\n.*:2:1: error: changes the type.*--stage 2="
+        )
         self.assertIn("answers the questions about lines 1, 2", self.split(UPDATE + CONVERT, "post_deploy"))
         self.split(UPDATE + CONVERT, "1=pre_deploy", "2=post_deploy")
         self.assertEqual([self.stages_with(text) for text in ("UPDATE log", "RENAME")], [["pre_deploy"], ["post_deploy"]])

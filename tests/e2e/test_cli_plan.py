@@ -228,7 +228,9 @@ class CheckTest(unittest.TestCase):
     def test_a_merged_file_that_changes_or_goes(self) -> None:
         repository = self.repository(m0001_users=USERS, m0002_other=OTHER)
         repository.branch(m0001_users=USERS + " ")
-        self.refused(repository, "0001_users.sql: error: this migration is already on main, and this branch changes it", "git checkout main -- ")
+        self.refused(
+            repository, "0001_users.sql: error: this migration is already on main, and this branch changes it", "git checkout main -- "
+        )
         os.rename(os.path.join(repository.dir, "0002_other.sql"), os.path.join(repository.dir, "0003_other.sql"))
         repository.commit()
         self.refused(repository, "0002_other.sql: error: this migration is already on main, and this branch removes or renames it")

@@ -143,6 +143,18 @@ class WholeBranch(Branch):
         self.assertIn("Does new code work with the old type?", said)
         self.assertNotIn("--default", said)
 
+    def test_a_new_marker_or_flag_replaces_a_recorded_stage(self):
+        def stages():
+            return {step["stage"] for step in json.loads(self.syzygy("plan", "--since", "main", "--output", "json").stdout)["steps"]}
+
+        self.write("0002_fill.sql", BACKFILL)
+        self.syzygy("split", "--stage", "1=pre_deploy")
+        self.syzygy("split", "--stage", "post_deploy")
+        self.assertEqual(stages(), {"post_deploy"})
+        self.write("0002_fill.sql", "-- syzygy:stage pre_deploy\n" + BACKFILL)
+        self.syzygy("split")
+        self.assertEqual(stages(), {"pre_deploy"})
+
     def test_trailing_white_space_changes_no_step(self):
         sql = "CREATE INDEX teams_title \n  ON teams (title) WHERE title <> 'a \n';"
         self.write("0002_index.sql", sql)

@@ -73,7 +73,9 @@ class Patterns(StepsTest):
             END IF; END $$;
         """
         project, _ = self.ship(change)
-        (project.root / "migrations/0003_other.sql").write_text(change.replace("kind", "sort").replace("sorts", "kinds").replace("= 'jobs_", "= 'x_"))
+        (project.root / "migrations/0003_other.sql").write_text(
+            change.replace("kind", "sort").replace("sorts", "kinds").replace("= 'jobs_", "= 'x_")
+        )
         self.ends(65, project.run("split", "migrations/0003_other.sql"), "DO block")
 
     def test_a_new_table_has_its_key_before_the_deployment(self):

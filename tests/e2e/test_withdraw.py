@@ -232,7 +232,9 @@ class Formats(ProjectTest):
         path = at.dir / "meta/_journal.json"
         journal = json.loads(path.read_text())
         path.write_text(json.dumps({**journal, "entries": journal["entries"][2:]}))  # the files stay, and Drizzle skips them
-        self.ends(65, git.run("syzygy check"), "0001_step.sql: error: this migration is already on main", "with its entry in meta/_journal.json")
+        self.ends(
+            65, git.run("syzygy check"), "0001_step.sql: error: this migration is already on main", "with its entry in meta/_journal.json"
+        )
         git.must("syzygy withdraw 0001 0000 --reason no")
         self.assertEqual(json.loads(path.read_text()), journal)
 

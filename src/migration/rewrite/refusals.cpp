@@ -1,8 +1,11 @@
 #include "migration/rewrite/refusals.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
+#include <map>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 namespace syzygy::migration {
@@ -23,22 +26,35 @@ bool is_question(const Error& refusal) {
   return refusal.reason.ends_with("_NEEDED") || refusal.metadata.contains("flag");
 }
 
+enum class Prospect : std::uint8_t { kRefusedHere, kBreaksElsewhere, kUnknown, kShips };
+
+Prospect prospect_of(Stage stage, const Diagnostic& question, SplitOptions options, const SplitAttempt& attempt) {
+  const std::size_t line = question.place.value_or(Place{}).line;
+  options.answers[line].stage = stage;
+  const auto next = attempt(options);
+  if (!next) {
+    const bool is_dead_end = !is_question(next.error()) || diagnostic_of(next.error()).problem == question.problem;
+    return line_of(next.error()) == line && is_dead_end ? Prospect::kRefusedHere : Prospect::kUnknown;
+  }
+  const auto broken = std::ranges::find(next->refusals, "", &Diagnostic::question);
+  if (broken == next->refusals.end()) return Prospect::kShips;
+  return broken->place == question.place ? Prospect::kRefusedHere : Prospect::kBreaksElsewhere;
+}
+
 // Removes the stages that lead nowhere, unless all do, and records the first that remains in `options`.
 bool assume_stage(Diagnostic& question, SplitOptions& options, const SplitAttempt& attempt) {
   const std::size_t line = question.place.value_or(Place{}).line;
-  const auto leads_nowhere = [&](const Fix& fix) {
-    const auto stage = stage_of(fix);
-    if (!stage) return false;
-    SplitOptions trial = options;
-    trial.answers[line].stage = *stage;
-    const auto next = attempt(trial);
-    const auto breaks_here = [&](const Diagnostic& one) { return one.question.empty() && one.place == question.place; };
-    if (next) return std::ranges::any_of(next->refusals, breaks_here);
-    if (line_of(next.error()) != line) return false;
-    return !is_question(next.error()) || diagnostic_of(next.error()).problem == question.problem;
-  };
+  std::map<std::optional<Stage>, Prospect> prospects;
+  for (const Fix& fix : question.fixes) {
+    if (const auto stage = stage_of(fix)) prospects[stage] = prospect_of(*stage, question, options, attempt);
+  }
+  const bool one_ships = std::ranges::count(prospects | std::views::values, Prospect::kShips) > 0;
   Diagnostic pruned = question;
-  std::erase_if(pruned.fixes, leads_nowhere);
+  std::erase_if(pruned.fixes, [&](const Fix& fix) {
+    const auto found = prospects.find(stage_of(fix));
+    return found != prospects.end() &&
+           found->second <= (one_ships ? Prospect::kBreaksElsewhere : Prospect::kRefusedHere);
+  });
   if (!asks_for_stage(pruned)) return false;
   question = std::move(pruned);
   for (const Fix& fix : question.fixes) {
@@ -87,6 +103,10 @@ std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions op
       std::ranges::copy_if(next->refusals, std::back_inserter(questions), [&](const Diagnostic& one) {
         return !is_conditional ||
                (!one.question.empty() && !options.answers.contains(one.place.value_or(Place{}).line));
+      });
+      // `check` would refuse these steps.
+      std::ranges::copy_if(next->notes, std::back_inserter(questions), [&](const Diagnostic& one) {
+        return options.writes_steps && one.question.empty() && one.file == questions.front().file;
       });
       break;
     }

@@ -72,7 +72,10 @@ Diagnostic diagnostic_from_message(const Error& error, Diagnostic one) {
     text.remove_prefix(one.file.size());
     text.remove_prefix(std::min(text.find_first_not_of(":0123456789 "), text.size()));
   }
-  for (const auto line : std::views::split(text, '\n')) one.notes.emplace_back(line.begin(), line.end());
+  for (const auto line : std::views::split(text, '\n')) {
+    const std::string_view note(line.begin(), line.end());
+    one.notes.emplace_back(note.substr(note.starts_with("  ") ? 2 : 0));  // the printer indents it
+  }
   if (one.notes.empty()) return one;
   one.problem = std::move(one.notes.front());
   one.notes.erase(one.notes.begin());

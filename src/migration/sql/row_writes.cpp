@@ -213,7 +213,7 @@ class DataStatementReader {
   }
   // A target that has the name of a table would look like a row of it.
   void hide_target(std::size_t token) {
-    std::ranges::fill_n(&text_[offset_of(token)], tokens_[token].text.size(), '0');
+    text_.replace(offset_of(token), tokens_[token].text.size(), tokens_[token].text.size(), '0');
   }
 
   // A * stands only for the relations of its own query of a WITH.

@@ -74,7 +74,7 @@ Result<void> replace_captured(const Config& config, const std::vector<migration:
   for (const capture::CapturedFile& file : files) SYZYGY_TRY(capture::replace_file(directory / file.name, file.text));
   std::error_code ignored;  // `check` reports a file that stays behind
   for (const auto& [from, to] : new_names) {
-    if (from == to) continue;
+    if (std::ranges::count(files, from, &capture::CapturedFile::name) > 0) continue;
     const fs::path steps = directory / migration::steps_file_name(from, false);
     if (!to.empty()) fs::rename(steps, directory / migration::steps_file_name(to, false), ignored);
     fs::remove(steps, ignored);

@@ -142,11 +142,11 @@ SplitAnswers answers_in(std::string_view flags) {
 }
 
 SplitAnswers overridden(SplitAnswers older, const SplitAnswers& newer) {
-  // The recorded answer names its table, and the one that replaces it need not. It would then take precedence.
+  // The older answer may name a table, a column or a line that the newer one omits, and would then take precedence.
   const auto replaces = [](const SplitAnswer& answer, const SplitAnswer& old) {
     const std::string name = answer.question().substr(answer.flag.size() + 1);
     return answer.flag == old.flag && (answer.question() == old.question() || old.question().ends_with("." + name) ||
-                                       (name.empty() && answer.flag == "--fill"));
+                                       (name.empty() && answer.flag != "--default"));
   };
   for (const SplitAnswer& answer : newer)
     std::erase_if(older, [&](const SplitAnswer& old) { return replaces(answer, old); });
@@ -212,6 +212,7 @@ SplitAnswers recorded_answers(migration::Dialect dialect, std::span<const migrat
                   [](const SplitAnswer& one) { return one.flag == "--reverse" || one.question() == "--default "; });
     return answers;
   }
+  if (migration.up.stage && !has_current_steps(migration)) return answers;  // the marker may be the newer answer
   const bool has_same_tables = has_current_steps(migration) && !is_stale;
   if (!has_same_tables && migration::has_unforeseen_key(dialect, written, migration)) return answers;
   return overridden(std::move(answers), recorded_stages(dialect, migration));

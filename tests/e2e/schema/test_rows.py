@@ -36,7 +36,7 @@ class RowsTest(SchemaCase):
     def test_a_violation_fails_the_check_and_shows_its_query(self):
         self.migrations(TABLES, POST + "ALTER TABLE users VALIDATE CONSTRAINT adult;\nALTER TABLE users ALTER age SET NOT NULL;")
         lines = self.syzygy("check", "--rows", code=65, said=["1 constraint satisfied, 1 violated, 0 unknown"]).stdout.splitlines()
-        [at] = [number for number, line in enumerate(lines) if "0002_m.sql:2: CHECK" in line and "1 row violates it" in line]
+        [at] = [number for number, line in enumerate(lines) if "0002_m.sql:2:1: error: CHECK" in line and "1 row violates it" in line]
         self.assertEqual(self.sql(lines[at + 1]), [(1,)])
         self.syzygy("check", "--rows", "--output", "github", code=65, said=["line=2,title=ROWS_VIOLATE"])
         self.sql("UPDATE users SET age = 1")
@@ -92,7 +92,7 @@ class RowsTest(SchemaCase):
         self.migrations(TABLES, f"ALTER TABLE users ADD plan text NOT NULL;\nCREATE UNIQUE INDEX one ON users (plan);\n{NOT_NULL}")
         self.syzygy("split", "migrations/0002_m.sql", "--default", "plan='free'", "--stage", "post_deploy")
         self.assertEqual(self.results(), [3, 1])
-        self.syzygy("check", "--rows", code=65, said=["0002_m.sql:2: unique key", "0002_m.sql:3: NOT NULL"])
+        self.syzygy("check", "--rows", code=65, said=[":2:1: error: unique key", ":3:1: error: NOT NULL"])
 
     def test_an_enum_that_is_replaced_through_text(self):
         applied = PRE + "CREATE TYPE state AS ENUM ('a', 'b'); CREATE TABLE t (s state); INSERT INTO t VALUES ('a'), ('b');"
