@@ -104,6 +104,11 @@ class WholeBranch(Branch):
         (problem,) = json.loads(self.syzygy("check", "--output", "json", code=65).stdout)["problems"]
         self.assertEqual([fix["kind"] for fix in problem["fixes"]], ["command", "ignore"])
 
+    def test_a_long_statement_is_not_repeated_in_its_fix(self):
+        self.write("0002_fill.sql", "-- syzygy:stage pre_deploy\nUPDATE users SET fax = fax" + " || 'a'" * 200 + ";\n")
+        (problem,) = json.loads(self.syzygy("check", "--output", "json", code=65).stdout)["problems"]
+        self.assertLess(len(problem["message"].split()), 60)
+
     def test_outside_a_terminal_the_printed_commands_answer(self):
         self.write("0002_both.sql", REQUIRED + CONVERT)
         said = self.syzygy("split", code=65).stdout

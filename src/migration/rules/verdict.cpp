@@ -19,6 +19,7 @@
 namespace syzygy::migration {
 namespace {
 
+constexpr std::size_t kSafeFormBytesMax = 500;
 constexpr std::string_view kIsUnaffected = "Is it certain that no running code is affected?";
 
 // A pending migration, or one of its steps.
@@ -82,8 +83,8 @@ std::optional<Fix> alternative_to(const Finding& finding, bool is_in_step) {
   // The safe form of a finding in a step ends with the advice to split again.
   const std::string safe =
       finding.safe.substr(0, is_in_step && !rule.about_meaning ? finding.safe.rfind('\n') : std::string::npos);
-  // The rule's own safe form is about other tables, and `explain` shows it.
-  if (ruling.split_flags || safe == rule.safe) return std::nullopt;
+  // `explain` shows the rule's own safe form, which is about other tables. It also stands in for a long one.
+  if (ruling.split_flags || safe == rule.safe || safe.size() > kSafeFormBytesMax) return std::nullopt;
   return safe.contains('\n') ? edit_fix("write instead", safe) : edit_fix(safe);
 }
 
