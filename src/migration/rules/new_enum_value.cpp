@@ -56,7 +56,8 @@ const Rule kNewEnumValue{
         "Once new code writes the value, old code reads it, also after a rollback. Prisma and SQLAlchemy then fail the "
         "whole query, so syzygy check asks in their projects. In others it mentions the value in one line.",
     .safe = "Release the value and the model first, and write it only in the next release.",
-    .fires = {{.sql = "ALTER TYPE mood ADD VALUE 'fine'", .seen = "SELECT 'fine'::mood IS NOT NULL"}},
+    .fires = {{.sql = "ALTER TYPE mood ADD VALUE 'fine'",
+               .seen = "SELECT count(*) = 1 FROM pg_enum WHERE enumlabel = 'fine'"}},
     .silent = {{.sql = "ALTER TYPE mood ADD VALUE IF NOT EXISTS 'ok'"},
                {.sql = "CREATE TYPE size AS ENUM ('small'); ALTER TYPE size ADD VALUE 'large'"}},
     .check = check_new_enum_value,

@@ -39,7 +39,7 @@ const Rule kTextToEnum{
 UPDATE orders SET note_mood = note::mood;
 ALTER TABLE orders DROP COLUMN note;)sql",
     .fires = {{.sql = "UPDATE orders SET note = NULL; ALTER TABLE orders ALTER COLUMN note TYPE mood USING note::mood",
-               .seen = "SELECT count(*) = 0 FROM orders WHERE note = 'ok'::mood"}},
+               .seen = "DELETE FROM orders WHERE note = 'ok'::mood"}},
     .silent = {{.sql = "ALTER TABLE orders ALTER COLUMN feeling TYPE text"}},
     .check = check_text_to_enum,
 };
