@@ -74,9 +74,10 @@ std::string with_old_comments(const std::string& old, const std::string& capture
   std::map<std::string, std::string> comments;  // by statement
   for (const migration::Statement& one : statements_of_file(old)) {
     std::string& above = comments[migration::token_text(kCapturedDialect, one.text)];
-    for (std::size_t i = one.place.line - 1;
-         i-- > 0 && old_lines[i].text.starts_with("--") && !is_binding(old_lines[i].text);) {
-      if (!is_about_file(old_lines[i].text)) above.insert(0, std::string(old_lines[i].text) + "\n");
+    for (std::size_t i = one.place.line - 1; i > 0; --i) {
+      const std::string_view line = old_lines[i - 1].text;
+      if (!line.starts_with("--") || is_binding(line)) break;
+      if (!is_about_file(line)) above.insert(0, std::string(line) + "\n");
     }
   }
   std::map<std::size_t, std::string> by_line;
