@@ -176,6 +176,12 @@ class WholeBranch(Branch):
         self.write("0002_size.sql", REQUIRED)
         self.assertIn("names column id", self.syzygy("split", "--default", "size=id + 1", code=65).stdout)
 
+    def test_a_refused_answer_fails_although_the_earlier_steps_pass(self):
+        self.write("0002_size.sql", REQUIRED)
+        self.syzygy("split", "--default", "size=1")
+        self.assertIn("names column id", self.syzygy("split", "--default", "size=id + 1", code=65).stdout)
+        self.syzygy("check")
+
     def test_a_new_enum_value_is_a_caveat(self):
         self.write("0002_mood.sql", "ALTER TYPE mood ADD VALUE 'glad';\n")
         said = self.syzygy("split").stdout

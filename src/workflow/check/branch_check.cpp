@@ -326,7 +326,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   return report;
 }
 
-void put_refusals(std::vector<CheckProblem> refusals, CheckReport& report) {
+void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckReport& report) {
   using Kind = migration::Fix::Kind;
   const auto is_answer = [](const migration::Fix& fix) {
     return fix.kind == Kind::kSplit || fix.kind == Kind::kIgnore;
@@ -335,7 +335,7 @@ void put_refusals(std::vector<CheckProblem> refusals, CheckReport& report) {
   std::vector<CheckProblem> problems;
   for (CheckProblem& refusal : refusals) {
     migration::Diagnostic& own = refusal.diagnostic;
-    bool counts = !report.is_judged;
+    bool counts = has_answers || !report.is_judged;
     for (const CheckProblem& problem : report.problems) {
       const migration::Diagnostic& objection = problem.diagnostic;
       counts = counts || objection.file == own.file;

@@ -57,8 +57,8 @@ Result<std::string> find_directory(const Config& config);
 
 Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& args);
 // Replaces the problems of each migration that `split` has refused with its questions. A refusal of a migration that
-// can ship as it is does not count.
-void put_refusals(std::vector<CheckProblem> refusals, CheckReport& report);
+// can ship as it is counts only if the author has given answers, which would otherwise be ignored.
+void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckReport& report);
 // Checks the schema file, if the project has one, unless the report has a problem already.
 Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report);
 
