@@ -1,0 +1,2 @@
+DROP FUNCTION IF EXISTS twice(int);
+CREATE FUNCTION twice(n int) RETURNS int LANGUAGE sql AS 'SELECT 2 * n';

@@ -1,0 +1,2 @@
+-- syzygy split --default "plan='free'"
+ALTER TABLE users ADD COLUMN plan text NOT NULL;

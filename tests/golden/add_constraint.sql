@@ -1,0 +1,3 @@
+ALTER TABLE orders ADD CONSTRAINT positive CHECK (price >= 0);
+ALTER TABLE posts ADD COLUMN user_id int;
+ALTER TABLE posts ADD FOREIGN KEY (user_id) REFERENCES users ON DELETE SET NULL;

@@ -1,0 +1,2 @@
+-- syzygy split --stage post_deploy
+ALTER TABLE orders ADD UNIQUE (code);

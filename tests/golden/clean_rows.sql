@@ -1,0 +1,2 @@
+UPDATE orders SET price = 0 WHERE price IS NULL;
+ALTER TABLE orders ALTER COLUMN price SET NOT NULL;

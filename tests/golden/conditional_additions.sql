@@ -1,0 +1,2 @@
+CREATE TABLE IF NOT EXISTS notes (id int PRIMARY KEY, user_id int);
+ALTER TABLE notes ADD CONSTRAINT notes_user FOREIGN KEY (user_id) REFERENCES users ON DELETE CASCADE;

@@ -1,0 +1,2 @@
+ALTER TABLE users RENAME COLUMN fax TO telefax;
+CREATE INDEX users_telefax ON users (telefax);

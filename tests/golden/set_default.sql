@@ -1,0 +1,4 @@
+ALTER TABLE users ADD COLUMN plan text;
+UPDATE users SET plan = 'free';
+ALTER TABLE users ALTER COLUMN plan SET DEFAULT 'free';
+ALTER TABLE users ALTER COLUMN plan SET NOT NULL;
