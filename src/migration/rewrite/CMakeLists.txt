@@ -1,12 +1,13 @@
 # Splits a change into its pre- and post-deploy parts. recipes/ has one recipe per file, and pieces/ their building blocks.
+# patterns/ has the recipes for several statements.
 syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   deparse.cpp layout.cpp own_transactions.cpp preconditions.cpp schedule.cpp split.cpp
   staged_write.cpp purpose.cpp split_verdict.cpp lineage.cpp
-  draft.cpp draft_checks.cpp draft_text.cpp enum_replacement.cpp
+  draft.cpp draft_checks.cpp draft_text.cpp
   missing_steps.cpp steps_binding.cpp steps_layout.cpp undo.cpp
-  refusals.cpp postponed_renames.cpp restate.cpp swap.cpp
-  bridged_tables.cpp no_ops.cpp rerunnable_indexes.cpp
-  answers.cpp origins.cpp disabled_triggers.cpp move.cpp replaced_indexes.cpp reverses.cpp
+  refusals.cpp restate.cpp swap.cpp
+  bridged_tables.cpp rerunnable_indexes.cpp
+  answers.cpp origins.cpp move.cpp reverses.cpp
   opened_rows.cpp renames_in_routines.cpp
   context.cpp piece.cpp reversal.cpp rewriter.cpp
   pieces/bridge_pieces.cpp pieces/column_fills.cpp pieces/column_pieces.cpp pieces/constraint_pieces.cpp
@@ -16,6 +17,9 @@ syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   recipes/drop_default.cpp recipes/drop_index.cpp recipes/fill_columns.cpp recipes/rename_column.cpp
   recipes/rename_table.cpp recipes/set_default.cpp recipes/set_not_null.cpp recipes/sqlite_add_column.cpp
   recipes/sqlite_drop_column.cpp recipes/sqlite_rename.cpp recipes/sqlite_unique_index.cpp
-  fill_answers.cpp existence_guards.cpp recreated_indexes.cpp)
+  fill_answers.cpp
+  patterns/absent_drops.cpp patterns/conditional_additions.cpp patterns/disabled_triggers.cpp
+  patterns/enum_replacement.cpp patterns/guarded_blocks.cpp patterns/kept_keys.cpp patterns/no_ops.cpp
+  patterns/postponed_renames.cpp patterns/recreated_indexes.cpp patterns/replaced_indexes.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

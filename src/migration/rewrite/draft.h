@@ -38,6 +38,12 @@ struct DraftFile {
   SplitPart part;
 };
 
+// Why a pattern has left the statement on that line as it is.
+struct Declined {
+  std::size_t line = 0;
+  std::string why;
+};
+
 struct SplitDraft {
   const Migration& migration;
   const Schema& directory;  // as the earlier migrations leave it
@@ -49,8 +55,9 @@ struct SplitDraft {
   std::vector<Piece> pieces = {};
   std::vector<DraftFile> files = {};
   bool rewritten = false;
-  bool was_refused = false;   // as it is written, so restate() is to remove the statements that may be in the way
-  bool omits_no_ops = false;  // it has removed some that change nothing
+  bool was_refused = false;  // as it is written, so restate() is to remove the statements that may be in the way
+  std::vector<Declined> declined = {};
+  std::vector<std::string> notes = {};  // about the file as a whole
 
   [[nodiscard]] bool has_post_stage() const;
   [[nodiscard]] std::optional<Stage> answer_for(std::size_t statement) const;  // see SplitOptions::stage_for()

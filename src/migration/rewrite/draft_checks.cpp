@@ -277,12 +277,14 @@ Result<void> check_order(const SplitDraft& draft) {
                             {edit_fix("move the pre_deploy subcommand to an earlier migration if it does not, or to a "
                                       "later release if it does")});
       }
-      return draft.refuse(
-          earlier.statement, "SPLIT_ORDER",
-          "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
-              ", which is pre_deploy, and that may be unsafe: " + why,
-          {edit_fix("if that line does not depend on this one, move it to a separate, earlier migration"),
-           unsplit_fix()});
+      auto refusal =
+          draft.refuse(earlier.statement, "SPLIT_ORDER",
+                       "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
+                           ", which is pre_deploy, and that may be unsafe: " + why,
+                       {edit_fix("if that line does not depend on this one, move it to a separate, earlier migration"),
+                        unsplit_fix()});
+      refusal.error().metadata["other_line"] = std::to_string(draft.up.statements[later.statement].place.line);
+      return refusal;
     }
   }
   return {};

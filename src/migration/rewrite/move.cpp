@@ -9,6 +9,7 @@
 
 #include "base/join.h"
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/move_template.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
@@ -18,18 +19,16 @@
 namespace syzygy::migration {
 namespace {
 
-// The helper column holds the state of each row:
-//   NULL  not converted, because the backfill has not reached it or the conversion has failed
-//   'c'   the new columns equal their expressions
-//   'w'   the new side was written last, or has outlasted an input; the backfill, the verification and the repair skip
-//         the row
-// Within one write, it carries what the first trigger has found to the last one:
-//   'd'   its default: the INSERT does not name it, unlike one that copies the result of SELECT *
-//   'e'   the UPDATE names it, and so does not show its release by the columns that it names
-//   'r'   the statement asks for the reverse
-//   'f'   the new columns were written, and already equal their expressions
-//   'n'   the reverse has run; 'k' if a second run would give another result
-//   'x'   an inserted row whose sides disagree
+// Formats SQL that may name the states.
+template <class... Arguments>
+std::string with_states(std::string_view sql, const Arguments&... arguments) {
+  using namespace move_template;
+  return fmt::format(fmt::runtime(sql), arguments..., fmt::arg("CURRENT", kCurrent), fmt::arg("WRITTEN", kWritten),
+                     fmt::arg("OMITTED", kOmitted), fmt::arg("ECHOED", kEchoed),
+                     fmt::arg("REVERSE_WANTED", kReverseWanted), fmt::arg("AGREEING", kAgreeing),
+                     fmt::arg("REVERSED", kReversed), fmt::arg("REVERSED_ONCE", kReversedOnce),
+                     fmt::arg("CONFLICTING", kConflicting));
+}
 
 // The function's rows, besides NEW and OLD.
 constexpr std::string_view kForwardRow = "syzygy_forward";  // NEW, with the new columns computed
@@ -123,8 +122,7 @@ bool needs_search_path(const Move& move) {
          !std::ranges::all_of(move.from, is_plain_old);
 }
 
-// Writes the body of the trigger function. The first trigger decides which side a statement has written, and runs the
-// reverse, so that the table's own triggers find the old columns current. The last trigger copies forward.
+// Fills in move_template::kBody.
 class MoveBody {
  public:
   MoveBody(const Move& move, const Bridge& bridge)
@@ -147,31 +145,33 @@ class MoveBody {
   }
 
   [[nodiscard]] std::string text() const {
-    const std::string note_echo = fmt::format(
-        "  IF TG_ARGV[0] = 'echo' THEN\n    IF {0} <> 'r' THEN {0} := 'e'; END IF;\n    RETURN NEW;\n  END IF;\n",
-        state_);
-    return reject_conflict("TG_WHEN = 'AFTER'", "  ") + (has_staying_input() ? note_echo : "") +
-           fmt::format(
-               R"(  -- Copy back. The last trigger does so only if a trigger of the table has written the new side.
-  IF TG_NARGS > 0 OR TG_OP = 'UPDATE' AND {state} IS NOT DISTINCT FROM {old_state} AND {new_changed} THEN
-    IF TG_OP = 'INSERT' THEN
-{on_insert}    ELSE
-{on_update}    END IF;
-{reset_signals}    IF syzygy_is_new THEN
-{copy_back}    ELSE
-      {state} := {old_state};
-    END IF;
-    IF TG_NARGS > 0 THEN RETURN NEW; END IF;
-  END IF;
-  -- Copy forward.
-{skip_unchanged}{copy_forward})",
-               fmt::arg("state", state_), fmt::arg("old_state", old_state_), fmt::arg("new_changed", changed(new_)),
-               fmt::arg("on_insert", side_of_insert()), fmt::arg("on_update", side_of_update()),
-               fmt::arg("reset_signals", reset_signals()), fmt::arg("copy_back", copy_back()),
-               fmt::arg("skip_unchanged", skip_unchanged()), fmt::arg("copy_forward", copy_forward()));
+    std::vector<std::string> inputs = old_;
+    inputs.insert(inputs.end(), move_.shared.begin(), move_.shared.end());
+    const std::string new_omitted = join_text(move_.to, " AND ", [&](const auto& one) { return is_omitted(one); });
+    return fill(
+        move_template::kBody, fmt::arg("reject_conflicting", reject_conflict("TG_WHEN = 'AFTER'", "  ")),
+        fmt::arg("note_echo", has_staying_input() ? fill(move_template::kNoteEcho) : ""),
+        fmt::arg("new_changed", changed(new_)), fmt::arg("is_unconverted", is_unconverted()),
+        fmt::arg("new_omitted", new_omitted), fmt::arg("or_lacks_required", or_lacks_required()),
+        fmt::arg("apply_final_defaults", apply_final_defaults()), fmt::arg("restore_new", assign_fields("OLD", new_)),
+        fmt::arg("or_names_new", or_names_new()), fmt::arg("reset_signals", reset_signals()),
+        fmt::arg("test_agreement", test_agreement()), fmt::arg("compute_reverse", compute_reverse("        ")),
+        fmt::arg("find_insert_conflict", insert_conflict()), fmt::arg("new_null", all_null(new_)),
+        fmt::arg("reject_update_conflict", update_conflict()), fmt::arg("reject_misfits", reject_misfits("          ")),
+        fmt::arg("assign_old", assign_fields(kReverseRow, old_)), fmt::arg("note_reversed_once", note_reversed_once()),
+        fmt::arg("recompute_reverse", compute_reverse("    ")),
+        fmt::arg("old_differs", rows_differ("NEW", kReverseRow, old_)),
+        fmt::arg("keep_reversed_once", edits_source() ? fill(move_template::kKeepReversedOnce) : ""),
+        fmt::arg("outlast_shared", outlast_shared()), fmt::arg("inputs_changed", changed(inputs)),
+        fmt::arg("compute_forward", copy_forward()), fmt::arg("assign_new", assign_fields(kForwardRow, new_)));
   }
 
  private:
+  template <class... Arguments>
+  [[nodiscard]] std::string fill(std::string_view sql, const Arguments&... arguments) const {
+    return with_states(sql, arguments..., fmt::arg("state", state_), fmt::arg("old_state", old_state_));
+  }
+
   static std::string changed(const std::vector<std::string>& columns) { return rows_differ("NEW", "OLD", columns); }
 
   static std::string all_null(const std::vector<std::string>& columns) {
@@ -209,40 +209,32 @@ class MoveBody {
 
   // ---- which side was written
 
-  [[nodiscard]] std::string side_of_insert() const {
-    std::string sql = fmt::format(
-        "      syzygy_is_new := CASE WHEN {0} IS NULL THEN NOT ({1})\n        ELSE {0} <> 'd' OR NOT ({2}) END", state_,
-        is_unconverted(),
-        join_text(move_.to, " AND ", [&](const Move::NewColumn& column) { return is_omitted(column); }));
-    // Old code cannot omit a required column.
+  // Old code cannot omit a required column.
+  [[nodiscard]] std::string or_lacks_required() const {
+    std::string sql;
     for (const Move::OldColumn& column : move_.from) {
       if (!move_.source_stays && column.not_null && !column.has_default)
         sql += " OR " + lacks_value(field_of("NEW", column.name));
     }
-    sql += ";\n";
+    return sql;
+  }
+
+  [[nodiscard]] std::string apply_final_defaults() const {
+    std::string sql;
     for (const Move::NewColumn& column : move_.to) {
       if (column.final_default.empty()) continue;
-      sql += fmt::format("      IF syzygy_is_new AND {} = 'd' AND {} THEN {} := {}; END IF;\n", state_,
-                         is_omitted(column), field_of("NEW", column.name), column.final_default);
+      sql += fill("      IF syzygy_is_new AND {state} = {OMITTED} AND {0} THEN {1} := {2}; END IF;\n",
+                  is_omitted(column), field_of("NEW", column.name), column.final_default);
     }
     return sql;
   }
 
   // Only new code names a new column without the helper. The inputs that it saves with it may be out of date, as a
   // document is that it read before the reverse set the key.
-  [[nodiscard]] std::string side_of_update() const {
-    return fmt::format(
-        R"(      IF {state} IS NULL AND {old_state} IS NOT NULL AND {unconverted} THEN
-        {restore}  -- the statement saves a row that was read before the backfill
-      END IF;
-      syzygy_is_new := {new_changed} OR {state} IS NOT DISTINCT FROM 'r'{named};
-)",
-        fmt::arg("state", state_), fmt::arg("old_state", old_state_), fmt::arg("unconverted", is_unconverted()),
-        fmt::arg("restore", assign_fields("OLD", new_)), fmt::arg("new_changed", changed(new_)),
-        fmt::arg("named", has_staying_input()
-                              ? fmt::format("\n        OR ({} = {}) IS TRUE AND {}{}", state_, old_state_,
-                                            changed(staying_), move_.source_stays ? "" : " AND NOT " + changed(old_))
-                              : ""));
+  [[nodiscard]] std::string or_names_new() const {
+    if (!has_staying_input()) return {};
+    return fill("\n        OR ({state} = {old_state}) IS TRUE AND {0}{1}", changed(staying_),
+                move_.source_stays ? "" : " AND NOT " + changed(old_));
   }
 
   [[nodiscard]] std::string reset_signals() const {
@@ -333,36 +325,18 @@ class MoveBody {
       return compute_forward(kForwardRow, "NEW", agrees, "syzygy_agrees := false;", std::string(indent, ' '));
     };
     if (move_.source_stays) return test(6);
-    return fmt::format(R"(      IF {0} = {1} AND NOT {2} OR TG_OP = 'INSERT' AND {0} = 'd' AND {3} THEN
+    return fill(R"(      IF {state} = {old_state} AND NOT {0} OR TG_OP = 'INSERT' AND {state} = {OMITTED} AND {1} THEN
         syzygy_agrees := false;
       ELSE
-{4}      END IF;
+{2}      END IF;
 )",
-                       state_, old_state_, changed(old_), all_null(old_), test(8));
+                changed(old_), all_null(old_), test(8));
   }
 
-  [[nodiscard]] std::string copy_back() const {
-    const std::string indent(10, ' ');
-    const std::string repeats = edits_source()
-                                    ? fmt::format("{}{}IF {} THEN {} := 'k'; END IF;\n", compute_reverse(indent),
-                                                  indent, rows_differ("NEW", kReverseRow, old_), state_)
-                                    : "";
-    return fmt::format(R"({forward}      IF syzygy_agrees THEN
-        {state} := 'f';
-      ELSE
-{reverse}        IF TG_OP = 'INSERT' THEN
-{insert_conflict}        ELSE
-{update_conflict}        END IF;
-        IF syzygy_is_new THEN
-{misfits}          {assign}
-          {state} := 'n';
-{repeats}        END IF;
-      END IF;
-)",
-                       fmt::arg("forward", test_agreement()), fmt::arg("state", state_),
-                       fmt::arg("reverse", compute_reverse("        ")), fmt::arg("insert_conflict", insert_conflict()),
-                       fmt::arg("update_conflict", update_conflict()), fmt::arg("misfits", reject_misfits(indent)),
-                       fmt::arg("assign", assign_fields(kReverseRow, old_)), fmt::arg("repeats", repeats));
+  [[nodiscard]] std::string note_reversed_once() const {
+    if (!edits_source()) return {};
+    return fill("{0}          IF {1} THEN {state} := {REVERSED_ONCE}; END IF;\n", compute_reverse("          "),
+                rows_differ("NEW", kReverseRow, old_));
   }
 
   // The row is only marked, and rejected once it is inserted. With ON CONFLICT it may become an UPDATE that changes
@@ -373,20 +347,17 @@ class MoveBody {
     std::string sql;
     for (const Move::OldColumn& column : move_.from) {
       // The query has a statement of its own, so that the common case does not start the executor.
-      sql += fmt::format(
-          R"(          IF syzygy_is_new AND {differs} AND ({state} IN ('c', 'w', 'x') OR {given}){extracts} THEN
-            syzygy_is_new := ({state} IN ('c', 'w', 'x')) IS NOT TRUE AND {is_default};
+      sql += fill(
+          R"(          IF syzygy_is_new AND {differs} AND ({state} IN ({CURRENT}, {WRITTEN}, {CONFLICTING}) OR {given}){extracts} THEN
+            syzygy_is_new := ({state} IN ({CURRENT}, {WRITTEN}, {CONFLICTING})) IS NOT TRUE AND {is_default};
           END IF;
 )",
-          fmt::arg("differs", rows_differ("NEW", kReverseRow, {column.name})), fmt::arg("state", state_),
+          fmt::arg("differs", rows_differ("NEW", kReverseRow, {column.name})),
           fmt::arg("given", holds_value(field_of("NEW", column.name))),
           fmt::arg("extracts", move_.source_stays ? " AND " + disagrees : ""),
           fmt::arg("is_default", may_be_default(column)));
     }
-    return sql + fmt::format(
-                     "          IF NOT syzygy_is_new THEN {0} := CASE WHEN {0} = 'd' AND {1} THEN NULL ELSE 'x' END; "
-                     "END IF;\n",
-                     state_, all_null(new_));
+    return sql;
   }
 
   [[nodiscard]] std::string update_conflict() const {
@@ -410,7 +381,7 @@ class MoveBody {
     const std::string all_changed = join_text(new_, " AND ", [](const std::string& name) { return changed({name}); });
     return sql +
            reject_write_sql(
-               fmt::format("{} IS NULL AND {} IS DISTINCT FROM 'r' AND NOT ({})", old_state_, state_, all_changed),
+               fill("{old_state} IS NULL AND {state} IS DISTINCT FROM {REVERSE_WANTED} AND NOT ({0})", all_changed),
                fmt::format("cannot change only some of columns {}: the row has not been converted",
                            fmt::join(new_, ", ")),
                fmt::format("Change all of them in one statement, or correct {}.", fmt::join(old_, ", ")), indent);
@@ -442,31 +413,10 @@ class MoveBody {
 
   // ---- the last trigger
 
-  // If a trigger of the table has changed an old column after the reverse, the new side follows.
-  [[nodiscard]] std::string skip_unchanged() const {
-    std::vector<std::string> inputs = old_;
-    inputs.insert(inputs.end(), move_.shared.begin(), move_.shared.end());
-    return fmt::format(
-        R"(  IF {state} = 'n' THEN
-{reverse}    IF NOT {reversed_differs} THEN {state} := 'w'; RETURN NEW; END IF;
-{kept}{outlasts}  ELSIF {state} = 'x' OR {state} IN ('c', 'w') AND NOT {changed} THEN
-    RETURN NEW;
-  END IF;
-)",
-        fmt::arg("state", state_), fmt::arg("reverse", compute_reverse("    ")),
-        fmt::arg("reversed_differs", rows_differ("NEW", kReverseRow, old_)),
-        fmt::arg("kept",
-                 edits_source() ? fmt::format("  ELSIF {0} = 'k' THEN\n    {0} := 'w'; RETURN NEW;\n", state_) : ""),
-        fmt::arg("outlasts", move_.follows_shared ? "" : outlast_shared()), fmt::arg("changed", changed(inputs)));
-  }
-
-  // It includes 'f', because a trigger of the table may have changed such an input since the sides agreed.
   [[nodiscard]] std::string outlast_shared() const {
-    return fmt::format(R"(  ELSIF TG_OP = 'UPDATE' AND {0} IN ('c', 'w', 'f') AND NOT {1} THEN
-    {0} := CASE WHEN {0} = 'w' OR {2} THEN 'w' ELSE 'c' END;
-    RETURN NEW;
-)",
-                       state_, changed(old_), changed(move_.shared));
+    if (move_.follows_shared) return {};
+    return fill(move_template::kOutlastShared, fmt::arg("old_changed", changed(old_)),
+                fmt::arg("shared_changed", changed(move_.shared)));
   }
 
   // Old code must not fail on a row that has no new value. Verification finds the row, and the migration stops.
@@ -479,31 +429,30 @@ class MoveBody {
     }
     give_up += state_ + " := NULL; RETURN NEW;";
     return compute_forward(kForwardRow, "NEW", "", give_up, "  ") + (has_staying_input() ? follow_extracted() : "") +
-           (lacks_required.empty() ? "" : fmt::format("  IF {} THEN\n    {}\n  END IF;\n", lacks_required, give_up)) +
-           fmt::format("  {}\n  {} := 'c';\n", assign_fields(kForwardRow, new_), state_);
+           (lacks_required.empty() ? "" : fmt::format("  IF {} THEN\n    {}\n  END IF;\n", lacks_required, give_up));
   }
 
   // Either release may write an input that stays, for reasons that do not concern the new columns.
   [[nodiscard]] std::string follow_extracted() const {
-    std::string sql =
-        fmt::format("  IF {} IN ('c', 'w'){} THEN\n{}", state_, move_.source_stays ? "" : " AND NOT " + changed(old_),
-                    compute_forward(kBeforeRow, "OLD", "", "NULL;", "    "));
+    std::string sql = fill("  IF {state} IN ({CURRENT}, {WRITTEN}){0} THEN\n{1}",
+                           move_.source_stays ? "" : " AND NOT " + changed(old_),
+                           compute_forward(kBeforeRow, "OLD", "", "NULL;", "    "));
     for (const Move::NewColumn& column : move_.to) {
       sql += fmt::format("    IF {} THEN\n      {}\n    END IF;\n", extracts_change(column),
                          assign_fields(kForwardRow, {column.name}));
     }
-    sql +=
-        fmt::format("    {} := CASE WHEN {} THEN 'w' ELSE 'c' END;\n", state_, rows_differ("NEW", kForwardRow, new_));
+    sql += fill("    {state} := CASE WHEN {0} THEN {WRITTEN} ELSE {CURRENT} END;\n",
+                rows_differ("NEW", kForwardRow, new_));
     if (move_.source_stays && edits_source()) {
-      sql += fmt::format(R"(    IF {} = 'w' THEN  -- put a missing key back
+      sql += fill(R"(    IF {state} = {WRITTEN} THEN  -- put a missing key back
       BEGIN
-{}        IF NOT ({}) THEN {} END IF;
+{0}        IF NOT ({1}) THEN {2} END IF;
       EXCEPTION WHEN OTHERS THEN
         NULL;
       END;
     END IF;
 )",
-                         state_, compute_reverse("        "), erases_source(), assign_fields(kReverseRow, old_));
+                  compute_reverse("        "), erases_source(), assign_fields(kReverseRow, old_));
     }
     return sql + "    RETURN NEW;\n  END IF;\n";
   }
@@ -523,7 +472,7 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   const MoveBody body(move, bridge);
   bridge.declarations = body.declarations();
   bridge.body = body.text();
-  bridge.column_default = "'d'";
+  bridge.column_default = move_template::kOmitted;
   bridge.has_undo = false;
   bridge.sets_search_path = needs_search_path(move);
 
@@ -536,7 +485,8 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
   std::vector<Bridge::Trigger> triggers;
   if (body.has_staying_input()) triggers.push_back({named("!syzygy_echo"), "UPDATE OF " + bridge.column, "echo"});
   triggers.push_back({named("!syzygy_reverse"), "INSERT OR UPDATE OF " + columns + ", " + bridge.column, "reverse"});
-  triggers.push_back({named("!syzygy_reject"), "INSERT", "reject", "NEW." + bridge.column + " = 'x'"});
+  triggers.push_back(
+      {named("!syzygy_reject"), "INSERT", "reject", with_states("NEW.{0} = {CONFLICTING}", bridge.column)});
   bridge.triggers.insert(bridge.triggers.begin(), triggers.begin(), triggers.end());
 
   std::string assignments;
@@ -547,11 +497,11 @@ Bridge two_way_bridge(Bridge bridge, const Move& move, const std::string& table_
     append_item(is_current, " AND ", same_value(field_name(column.name), "(" + column.forward + ")::" + column.type));
   }
   // A CHECK also sees the row that an upsert only proposes.
-  bridge.condition = fmt::format("{0} IS NOT NULL AND ({0} IN ('w', 'x') OR {1})", bridge.column,
+  bridge.condition = with_states("{0} IS NOT NULL AND ({0} IN ({WRITTEN}, {CONFLICTING}) OR {1})", bridge.column,
                                  is_current.empty() ? "true" : is_current);
-  bridge.backfill = bridge.column + " = 'c'" + assignments;
-  bridge.repair = fmt::format("UPDATE {} SET {} = 'f'{} WHERE NOT ({});", bridge.table, bridge.column, assignments,
-                              bridge.condition);
+  bridge.backfill = with_states("{0} = {CURRENT}{1}", bridge.column, assignments);
+  bridge.repair = with_states("UPDATE {0} SET {1} = {AGREEING}{2} WHERE NOT ({3});", bridge.table, bridge.column,
+                              assignments, bridge.condition);
   return bridge;
 }
 
@@ -562,7 +512,7 @@ std::string plan_reverses_sql(const Move& move, const std::string& table) {
 }
 
 std::string copy_back_sql(const Bridge& bridge) {
-  return "UPDATE " + bridge.table + " SET " + bridge.column + " = 'r'";
+  return with_states("UPDATE {0} SET {1} = {REVERSE_WANTED}", bridge.table, bridge.column);
 }
 
 }  // namespace syzygy::migration

@@ -88,6 +88,12 @@ std::size_t line_of(const Error& refusal) {
   return line.empty() ? 0 : std::stoul(line);
 }
 
+bool is_same_refusal(const Error& a, const Error& b) {
+  const auto agree_on = [&](const char* key) { return metadata_of(a, key) == metadata_of(b, key); };
+  return a.reason == b.reason && agree_on("line") && agree_on("table") && agree_on("column") && agree_on("flag") &&
+         agree_on("other_line");
+}
+
 std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions options, const SplitAttempt& attempt) {
   const bool has_stage = options.unclear || !options.answers.empty();
   std::vector<Diagnostic> questions;
@@ -113,7 +119,7 @@ std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions op
     // A refusal of the same statement may be about the value that was assumed.
     const bool is_about_value = refusal.reason == "SPLIT_DEFAULT_NEEDED" && line_of(next.error()) == line_of(refusal);
     if (!is_question(next.error()) && (is_conditional || is_about_value)) break;
-    if (next.error().message == refusal.message) break;
+    if (is_same_refusal(next.error(), refusal)) break;
     refusal = next.error();
   }
   if (has_stage || std::ranges::count_if(questions, asks_for_stage) > 1) std::ranges::for_each(questions, name_line);

@@ -17,6 +17,8 @@ bool assume_flag(const Error& refusal, SplitOptions& options);
 
 // The line of the statement that a recipe's refusal is about; 0 if there is none.
 std::size_t line_of(const Error& refusal);
+// Whether both are of one kind, and about the same statements.
+bool is_same_refusal(const Error& a, const Error& b);
 
 // `first` is the refusal for `options`, and the first element of the result. No answer is offered that leads straight
 // to another refusal of the same statement.

@@ -1,128 +1,52 @@
 #include "migration/rewrite/restate.h"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
-#include <set>
 #include <utility>
 
-#include "migration/rewrite/deparse.h"
-#include "migration/rewrite/disabled_triggers.h"
-#include "migration/rewrite/enum_replacement.h"
-#include "migration/rewrite/existence_guards.h"
-#include "migration/rewrite/no_ops.h"
-#include "migration/rewrite/postponed_renames.h"
-#include "migration/rewrite/recreated_indexes.h"
-#include "migration/rewrite/replaced_indexes.h"
+#include "migration/rewrite/patterns/patterns.h"
 #include "migration/schema/search_path.h"
-#include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
-using Restatement = std::vector<Restated>;
-
-template <class Matches>
-std::vector<const Action*> actions_where(const Restatement& statements, const Matches& matches) {
-  std::vector<const Action*> found;
-  for (const Restated& one : statements) {
-    for (const Action& action : one.analysis.actions) {
-      if (matches(action)) found.push_back(&action);
-    }
-  }
-  return found;
-}
-
-// --- Prisma drops the keys of a column whose type it changes, and adds them again. They can follow the column
-// instead.
-
-bool is_same_key(const Dependent& a, const Dependent& b) {
-  return a.kind == b.kind && a.key == b.key && a.body && a.body == b.body && a.referenced == b.referenced &&
-         same_object(a.other, b.other);
-}
-
-std::set<const Action*> needless_key_changes(const SplitDraft& draft, const Restatement& statements) {
-  const auto rewrites = actions_where(statements, [&](const Action& action) {
-    return action.is<op::AlterColumnType>() && type_work(draft.schema, action, false) == TypeWork::kRewrite;
+// Whether a name can mean something else after it than at the start of the migration.
+bool changes_names(const SplitDraft& draft, const Analysis& analysis) {
+  const std::vector own{draft.migration.schema.empty() ? "public" : draft.migration.schema};
+  return std::ranges::any_of(analysis.actions, [&](const Action& action) {
+    return sets(action, "search_path") ? action.get<op::Set>().search_path != own : is_temporary(action);
   });
-  const auto drops = actions_where(statements, [](const Action& action) { return action.is<op::DropConstraint>(); });
-  // These may need the key to be absent.
-  const auto others = actions_where(statements, [](const Action& action) {
-    return action.is<op::Write, op::Truncate, op::Opaque, op::Unknown, op::Rename, op::DropColumn>() || action.cascade;
-  });
-  if (rewrites.empty() || drops.empty() || !others.empty()) return {};
-  Schema after = draft.schema;
-  for (const Restated& one : statements) after.apply(one.analysis);
-  std::set<const Action*> needless;
-  for (const Action* drop : drops) {
-    const auto was = draft.schema.dependent(drop->object, drop->part);
-    const auto is = after.dependent(drop->object, drop->part);
-    const KnownConstraint* known = draft.schema.constraint(drop->object, drop->part);
-    if (!was || !is || known == nullptr || !known->valid || !is_same_key(*was, *is)) continue;
-    if (std::ranges::none_of(rewrites, [&](const Action* change) { return was->uses(change->object, change->part); }))
-      continue;
-    const auto adds = actions_where(statements, [&](const Action& action) {
-      return action.is<op::AddConstraint>() && was->is_called(action.object, action.part);
-    });
-    if (adds.size() == 1 && !adds.front()->get<op::AddConstraint>().not_valid) needless.insert({drop, adds.front()});
-  }
-  return needless;
 }
 
-Result<bool> keep_keys(const SplitDraft& draft, Restatement& statements) {
-  const std::set<const Action*> needless = needless_key_changes(draft, statements);
-  if (needless.empty()) return false;
-  Restatement kept;
-  for (const Restated& one : statements) {
-    const std::vector<const Action*> actions = in_order(one.analysis);
-    if (std::ranges::none_of(actions, [&](const Action* action) { return needless.contains(action); })) {
-      kept.push_back(one);
-      continue;
-    }
-    if (command_count(one.statement.text) != actions.size()) return false;
-    const std::size_t first = kept.size();
-    for (const Action* action : actions) {
-      if (!needless.contains(action)) kept.push_back(restated_alone(draft, one, *action));
-    }
-    if (first < kept.size()) kept[first].chunk.before = one.chunk.before;
-  }
-  statements = std::move(kept);
-  return true;
+bool changes_names(const SplitDraft& draft) {
+  return std::ranges::any_of(draft.up.analyses, [&](const Analysis& one) { return changes_names(draft, one); });
 }
 
-// A recipe for several statements. It returns whether it has changed any.
-struct Pattern {
-  Result<bool> (*apply)(const SplitDraft&, Restatement&);
-  bool removes = false;         // the statements of a down migration could not be matched with what is left
-  bool is_last_resort = false;  // only for a migration that is refused as it is written
-};
-
-Result<bool> postpone_bridged_renames(const SplitDraft& draft, Restatement& statements) {
-  return draft.options.bridge_renames && postpone_renames(draft, statements);
+bool changes_names_midway(const SplitDraft& draft, std::span<const Restated> statements) {
+  const auto only_sets = [](const Restated& one) {
+    return is_setting(Dialect::kPostgres, one.statement.text, one.analysis);
+  };
+  while (!statements.empty() && only_sets(statements.front())) statements = statements.subspan(1);
+  while (!statements.empty() && only_sets(statements.back())) statements = statements.first(statements.size() - 1);
+  return changes_names(draft) && any_action(statements, [](const Action& action) {
+           return sets(action, "search_path") || action.is<op::ResetAll>() || is_temporary(action);
+         });
 }
 
-// In the order in which they apply.
-constexpr std::array kPatterns{
-    Pattern{.apply = unwrap_constraints},
-    Pattern{.apply = require_new_columns},
-    Pattern{.apply = require_new_tables},
-    Pattern{.apply = require_absent_functions, .removes = true, .is_last_resort = true},
-    Pattern{.apply = keep_renamed_indexes, .removes = true},
-    Pattern{.apply = postpone_bridged_renames},
-    Pattern{.apply = keep_keys, .removes = true},
-    Pattern{.apply = restate_enum_replacements, .removes = true},
-    Pattern{.apply = swap_recreated_indexes, .removes = true, .is_last_resort = true},
-};
-
-// A new statement is read by itself, in the migration's own schema.
-bool changes_names(const SplitDraft& draft, const Action& action) {
-  if (!sets(action, "search_path")) return is_temporary(action);
-  return action.get<op::Set>().search_path !=
-         std::vector{draft.migration.schema.empty() ? "public" : draft.migration.schema};
+Result<bool> apply_pattern(const Pattern& pattern, const SplitDraft& draft, std::vector<Restated>& statements,
+                           PatternReport& report) {
+  if (pattern.is_last_resort && !draft.was_refused) return false;
+  if (pattern.removes && has_down_statements(draft.migration)) return false;  // split_migration() says so
+  if (!pattern.reorders || !changes_names_midway(draft, statements)) return pattern.apply(draft, statements, report);
+  std::vector<Restated> trial = statements;
+  if (PatternReport unused; !pattern.apply(draft, trial, unused).value_or(true)) return false;
+  for (const Restated& one : statements)
+    report.decline(one, "the file sets search_path, or creates a temporary object, between its statements");
+  return false;
 }
 
-void replace_statements(Half& half, Restatement statements) {
+void replace_statements(Half& half, std::vector<Restated> statements) {
   half.statements.clear();
   half.analyses.clear();
   half.chunks.statements.clear();
@@ -139,11 +63,29 @@ void replace_statements(Half& half, Restatement statements) {
 
 }  // namespace
 
+Analysis analysis_at(const SplitDraft& draft, const Statement& original, const std::string& text,
+                     const Schema& schema) {
+  std::vector<Analysis> analyses;
+  if (draft.options.dialect == Dialect::kPostgres && changes_names(draft)) {
+    for (std::size_t i = 0; i < draft.up.statements.size(); ++i) {
+      if (draft.up.statements[i].offset < original.offset) analyses.push_back(draft.up.analyses[i]);
+    }
+  }
+  analyses.push_back(analyze_statement(draft.options.dialect, text));
+  qualify(draft.options.dialect, analyses, schema, draft.migration.schema);
+  return std::move(analyses.back());
+}
+
+std::string name_beside(const SplitDraft& draft, const ObjectName& object, const std::string& name) {
+  if (!changes_names(draft))
+    return sql_name({object.kind, object.schema == draft.migration.schema ? "" : object.schema, name});
+  return sql_name(
+      {object.kind, object.schema.empty() && draft.directory.exists(object) ? "public" : object.schema, name});
+}
+
 Restated restated_as(const SplitDraft& draft, const Restated& original, const std::string& text) {
-  std::vector<Analysis> analyses{analyze_statement(Dialect::kPostgres, text)};
-  qualify(Dialect::kPostgres, analyses, draft.directory, draft.migration.schema);
   return {{text, original.statement.offset, original.statement.place, {}},
-          std::move(analyses.front()),
+          analysis_at(draft, original.statement, text, draft.directory),
           {"", text + ";", "\n"},
           std::nullopt};
 }
@@ -173,25 +115,21 @@ bool has_down_statements(const Migration& migration) {
 }
 
 Result<void> restate(SplitDraft& draft) {
-  Restatement statements;
+  std::vector<Restated> statements;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i)
     statements.push_back({draft.up.statements[i], draft.up.analyses[i], draft.up.chunks.statements[i], std::nullopt});
-  if (!actions_where(statements, [&](const Action& action) { return changes_names(draft, action); }).empty()) return {};
-
-  const bool may_remove = !has_down_statements(draft.migration);
-  draft.omits_no_ops = draft.was_refused && may_remove && remove_no_ops(draft, statements);
-  bool changed = draft.omits_no_ops;
-  for (const Pattern& pattern : kPatterns) {
-    if ((pattern.removes && !may_remove) || (pattern.is_last_resort && !draft.was_refused)) continue;
-    const bool applied = SYZYGY_TRY(pattern.apply(draft, statements));
+  PatternReport report;
+  bool changed = false;
+  for (const Pattern* pattern : kPatterns) {
+    const bool applied = SYZYGY_TRY(apply_pattern(*pattern, draft, statements, report));
     changed = changed || applied;
+    for (const Declined& one : std::exchange(report.declined, {}))
+      draft.declined.push_back({one.line, "Split cannot " + std::string(pattern->purpose) + ": " + one.why + "."});
   }
-  if (may_remove && draft.was_refused) {
-    changed = take_trigger_toggles(draft, statements) || changed;
-    draft.up.removed.indexes = take_replaced_indexes(draft, statements);
-  }
-  if (!changed && draft.up.removed.indexes.empty()) return {};
+  if (!changed) return {};
   replace_statements(draft.up, std::move(statements));
+  draft.up.removed.indexes = std::move(report.indexes);
+  draft.notes = std::move(report.notes);
   draft.rewritten = true;
   return {};
 }

@@ -1,11 +1,13 @@
 // restate.h - replaces statements that have no safe form as they are written with equivalent ones that have.
 //
-// It runs before the migration is cut into pieces. Whatever it does not recognise stays as it is, and may be refused
+// It applies the patterns of patterns/patterns.h. Whatever none recognises stays as it is, and may be refused
 // later. Each new statement keeps the place of the one that it stands for. Pure; PostgreSQL only.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,6 +23,19 @@ struct Restated {
   std::optional<Piece> piece;  // set if it needs no recipe
   bool without_triggers = false;
 };
+
+template <class Matches>
+bool any_action(std::span<const Restated> statements, const Matches& matches) {
+  return std::ranges::any_of(statements,
+                             [&](const Restated& one) { return std::ranges::any_of(one.analysis.actions, matches); });
+}
+
+inline std::string line_of(const Restated& one) { return "line " + std::to_string(one.statement.place.line); }
+
+// Resolves the names of generated SQL as the server will where `original` stands.
+Analysis analysis_at(const SplitDraft& draft, const Statement& original, const std::string& text, const Schema& schema);
+// `name` in the schema of `object`, as SQL that means the same anywhere in the migration.
+std::string name_beside(const SplitDraft& draft, const ObjectName& object, const std::string& name);
 
 // A statement in the place of `original`, without its comments.
 Restated restated_as(const SplitDraft& draft, const Restated& original, const std::string& text);

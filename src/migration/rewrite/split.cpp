@@ -5,14 +5,15 @@
 #include <set>
 #include <utility>
 
-#include "migration/rewrite/disabled_triggers.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/draft_checks.h"
 #include "migration/rewrite/draft_text.h"
-#include "migration/rewrite/enum_replacement.h"
 #include "migration/rewrite/opened_rows.h"
 #include "migration/rewrite/origins.h"
 #include "migration/rewrite/own_transactions.h"
+#include "migration/rewrite/patterns/disabled_triggers.h"
+#include "migration/rewrite/patterns/enum_replacement.h"
+#include "migration/rewrite/refusals.h"
 #include "migration/rewrite/renames_in_routines.h"
 #include "migration/rewrite/rerunnable_indexes.h"
 #include "migration/rewrite/restate.h"
@@ -60,17 +61,19 @@ class Splitter {
   Result<SplitResult> split_after_refusal() {
     draft_.was_refused = true;
     auto result = split();
-    if (result && draft_.omits_no_ops) {
-      result->notes.push_back(draft_.migration.up.path +
-                              ": statements that only restate a column's type, default or nullability are left out");
-    }
-    return result;
+    if (result || result.error().metadata.contains("flag")) return result;
+    const auto declined = std::ranges::find(draft_.declined, line_of(result.error()), &Declined::line);
+    if (declined == draft_.declined.end()) return result;
+    Diagnostic refusal = diagnostic_of(result.error());
+    refusal.notes.push_back(declined->why);
+    return std::unexpected(error_with(result.error().reason, refusal, result.error().metadata));
   }
 
   Result<SplitResult> split() {
     auto result = SYZYGY_TRY(split_draft());
     result.sources = sources_of(draft_);
     std::ranges::move(notes_on_moved_changes(draft_), std::back_inserter(result.notes));
+    for (const std::string& note : draft_.notes) result.notes.push_back(draft_.migration.up.path + ": " + note);
     return result;
   }
 
@@ -81,7 +84,7 @@ class Splitter {
       SplitOptions options = given;
       options.answers[draft_.up.statements[statement].place.line].stage = Stage::kPostDeploy;
       const auto late = Splitter(draft_.migration, draft_.directory, options).split_after_refusal();
-      if (late || late.error().message != refusal.message) return ask_about_early_cleanup(statement);
+      if (late || !is_same_refusal(late.error(), refusal)) return ask_about_early_cleanup(statement);
     }
     return std::unexpected(std::move(refusal));
   }
@@ -356,7 +359,8 @@ class Splitter {
     if (piece.acts_as) {
       piece.analysis = *piece.acts_as;
     } else {
-      piece.analysis = is_kept ? draft_.up.analyses[statement] : analysis_of(piece.text, schema);
+      piece.analysis = is_kept ? draft_.up.analyses[statement]
+                               : analysis_at(draft_, draft_.up.statements[statement], piece.text, schema);
     }
     // A new table has no rows to read.
     const bool validates = std::ranges::any_of(piece.analysis.actions, &Action::is<op::ValidateConstraint>);
@@ -405,13 +409,6 @@ class Splitter {
     for (const Piece& piece : draft_.pieces) dropped.insert(piece.drops);
     std::erase_if(draft_.pieces,
                   [&](const Piece& piece) { return !piece.completes.empty() && dropped.contains(piece.completes); });
-  }
-
-  // Of a single generated statement.
-  [[nodiscard]] Analysis analysis_of(const std::string& text, const Schema& schema) const {
-    std::vector<Analysis> one{analyze_statement(draft_.options.dialect, text)};
-    qualify(draft_.options.dialect, one, schema, draft_.migration.schema);
-    return std::move(one.front());
   }
 
   void group_into_files() {

@@ -136,7 +136,7 @@ void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, con
     MarkerAdvice markers = markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
                                        {.dialect = options.dialect, .stages = options.stages});
     for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
-    diagnostic.notes = std::move(markers.notes);
+    diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
   }
   if (diagnostic.fixes.empty()) diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
 }

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/patterns/enum_replacement.h"
 #include "migration/rules/type_family.h"
 #include "migration/schema/types.h"
 #include "migration/sql/clause_text.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/patterns/enum_replacement.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"

@@ -1,5 +1,7 @@
-#include "migration/rewrite/replaced_indexes.h"
-
+// An index that is dropped before a type change and created again after it, as PostgreSQL requires
+// if its predicate or expression does not suit the new type.
+//
+// The table would lack it in between. The type change builds the new index on its copy of the column instead.
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -8,6 +10,8 @@
 #include <span>
 #include <utility>
 
+#include "migration/rewrite/patterns/patterns.h"
+#include "migration/rules/messages.h"
 #include "migration/schema/types.h"
 
 namespace syzygy::migration {
@@ -96,19 +100,27 @@ bool any_statement_does(std::span<const Restated> statements) {
   });
 }
 
-}  // namespace
-
-std::vector<ReplacedIndex> take_replaced_indexes(const SplitDraft& draft, std::vector<Restated>& statements) {
-  if (!any_statement_does<op::AlterColumnType>(statements) || !any_statement_does<op::CreateIndex>(statements) ||
-      any_statement_does<op::Rename>(statements)) {
-    return {};
-  }
-  std::vector<ReplacedIndex> replaced;
+Result<bool> take_replaced_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
+  if (!any_statement_does<op::AlterColumnType>(statements) || !any_statement_does<op::CreateIndex>(statements))
+    return false;
+  const bool renames = any_statement_does<op::Rename>(statements);
   IndexPairs pairs(draft, statements);
-  for (std::size_t i = 0; i < statements.size(); ++i) pairs.pair_drops(i, replaced);
+  for (std::size_t i = 0; i < statements.size(); ++i) {
+    if (!renames) pairs.pair_drops(i, report.indexes);
+    if (pairs.taken().contains(i) || !drops(statements[i].analysis.actions.front(), ObjectKind::kIndex)) continue;
+    report.decline(statements[i],
+                   renames ? "the migration also has a rename" : "it is not recreated directly around one type change");
+  }
   for (const std::size_t i : pairs.taken() | std::views::reverse)
     statements.erase(statements.begin() + static_cast<std::ptrdiff_t>(i));
-  return replaced;
+  return !report.indexes.empty();
 }
+
+}  // namespace
+
+const Pattern kReplacedIndexes{.purpose = "build the index on the converted column",
+                               .apply = take_replaced_indexes,
+                               .removes = true,
+                               .is_last_resort = true};
 
 }  // namespace syzygy::migration

@@ -1,4 +1,4 @@
-#include "migration/rewrite/disabled_triggers.h"
+#include "migration/rewrite/patterns/disabled_triggers.h"
 
 #include <algorithm>
 #include <map>
@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/preconditions.h"
 #include "migration/sql/generated/pattern.h"
 
@@ -76,20 +77,36 @@ bool fires_triggers(const Piece& piece) {
   return std::ranges::any_of(piece.analysis.actions, &Action::is<op::Write>);
 }
 
-}  // namespace
-
-bool take_trigger_toggles(const SplitDraft& draft, std::vector<Restated>& statements) {
+// Removes the toggles, and sets Restated::without_triggers of the statements between them.
+Result<bool> take_trigger_toggles(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
   if (std::ranges::none_of(statements, is_toggle)) return false;
+  const auto decline = [&](const std::string& why) {
+    for (const Restated& one : statements) {
+      if (one.analysis.actions.front().is<op::ToggleTriggers, op::Update>()) report.decline(one, why);
+    }
+    return false;
+  };
   DisabledTriggers disabled(draft.schema);
   std::vector<Restated> kept;
   for (const Restated& one : statements) {
-    if (!(is_toggle(one) ? disabled.toggle(one) : disabled.pass(one.analysis))) return false;
+    if (is_toggle(one) && !disabled.toggle(one))
+      return decline(line_of(one) + " is not part of a plain pair of DISABLE and ENABLE");
+    if (!is_toggle(one) && !disabled.pass(one.analysis))
+      return decline(line_of(one) + " does more than fill new columns with all UPDATE triggers disabled");
     if (!is_toggle(one)) kept.emplace_back(one).without_triggers = disabled.any();
   }
-  if (disabled.any() || kept.empty()) return false;
+  if (disabled.any()) return decline("they are not enabled again");
+  if (kept.empty()) return false;
   statements = std::move(kept);
   return true;
 }
+
+}  // namespace
+
+const Pattern kDisabledTriggers{.purpose = "skip the triggers in a backfill",
+                                .apply = take_trigger_toggles,
+                                .removes = true,
+                                .is_last_resort = true};
 
 Result<void> check_triggers_are_skipped(const SplitDraft& draft) {
   for (const Piece& piece : draft.pieces) {

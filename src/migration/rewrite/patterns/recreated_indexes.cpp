@@ -1,5 +1,4 @@
-#include "migration/rewrite/recreated_indexes.h"
-
+// An index that a migration drops and creates again. The table must not lack it in between.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +6,7 @@
 #include <span>
 
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/patterns/patterns.h"
 #include "migration/rules/messages.h"
 #include "migration/sql/generated/pattern.h"
 
@@ -49,10 +49,6 @@ bool may_serve_foreign_key(const Schema& schema, const Dependent& index) {
   });
 }
 
-std::string name_beside(const SplitDraft& draft, const ObjectName& table, const std::string& name) {
-  return sql_name({table.kind, table.schema == draft.migration.schema ? "" : table.schema, name});
-}
-
 Restated after_everything(const SplitDraft& draft, const Restated& original, const std::string& text, Purpose purpose) {
   Restated made = restated_as(draft, original, text);
   made.piece.emplace().stage = Stage::kPostDeploy;
@@ -81,9 +77,8 @@ std::string with_index_name(const std::string& create, const std::string& name) 
   return {};
 }
 
-}  // namespace
-
-Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>& statements) {
+// Around a column's rename, with the same definition: the index stays, and only gets its new name.
+Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
   bool changed = false;
   for (std::size_t drop = statements.size(); drop-- > 0;) {
     auto old = dropped_index(draft.schema, statements[drop]);
@@ -119,7 +114,7 @@ Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>
   return changed;
 }
 
-Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restated>& statements) {
+Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
   bool changed = false;
   for (std::size_t drop = statements.size(); drop-- > 0;) {
     const auto old = dropped_index(draft.schema, statements[drop]);
@@ -152,5 +147,12 @@ Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restate
   }
   return changed;
 }
+
+}  // namespace
+
+const Pattern kRenamedIndexes{
+    .purpose = "keep the index of the renamed column", .apply = keep_renamed_indexes, .removes = true};
+const Pattern kRecreatedIndexes{
+    .purpose = "swap the new index in", .apply = swap_recreated_indexes, .removes = true, .is_last_resort = true};
 
 }  // namespace syzygy::migration

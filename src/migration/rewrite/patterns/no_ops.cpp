@@ -1,9 +1,12 @@
-#include "migration/rewrite/no_ops.h"
-
+// Removes the statements that change nothing about a column.
+//
+// Knex and Sequelize restate a column's default, nullability and type whenever one of them changes.
 #include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
+
+#include "migration/rewrite/patterns/patterns.h"
 
 namespace syzygy::migration {
 namespace {
@@ -49,13 +52,15 @@ std::vector<bool> find_no_ops(Schema schema, const std::vector<Restated>& statem
   return is_no_op;
 }
 
-}  // namespace
-
-bool remove_no_ops(const SplitDraft& draft, std::vector<Restated>& statements) {
+// Keeps the comments, and at least one statement.
+Result<bool> remove_no_ops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
   std::vector<bool> is_no_op = find_no_ops(draft.directory, statements);
   if (draft.options.catalogue != nullptr) {
     const std::vector<bool> in_database = find_no_ops(draft.schema, statements);
-    for (std::size_t i = 0; i < statements.size(); ++i) is_no_op[i] = is_no_op[i] && in_database[i];
+    for (std::size_t i = 0; i < statements.size(); ++i) {
+      if (is_no_op[i] && !in_database[i]) report.decline(statements[i], "the column differs in the database");
+      is_no_op[i] = is_no_op[i] && in_database[i];
+    }
   }
   if (std::ranges::count(is_no_op, true) == 0 || std::ranges::count(is_no_op, false) == 0) return false;
   std::vector<Restated> kept;
@@ -67,7 +72,15 @@ bool remove_no_ops(const SplitDraft& draft, std::vector<Restated>& statements) {
     kept.push_back(std::move(statements[i]));
   }
   statements = std::move(kept);
+  report.notes.emplace_back("statements that only restate a column's type, default or nullability are left out");
   return true;
 }
+
+}  // namespace
+
+const Pattern kNoOps{.purpose = "leave out the statements that change nothing",
+                     .apply = remove_no_ops,
+                     .removes = true,
+                     .is_last_resort = true};
 
 }  // namespace syzygy::migration

@@ -1,4 +1,4 @@
-#include "migration/rewrite/enum_replacement.h"
+#include "migration/rewrite/patterns/enum_replacement.h"
 
 #include <fmt/format.h>
 
@@ -9,6 +9,7 @@
 
 #include "base/join.h"
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/patterns/patterns.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/edits.h"
 
@@ -56,22 +57,30 @@ class EnumReader {
     found_.type = found_.retired = found_.created = type;
   }
 
-  std::optional<EnumReplacement> read() && {
+  std::optional<EnumReplacement> read(PatternReport& report) && {
     const Labels* values = before_.parts_of(found_.type);
     if (values == nullptr || values->empty()) return std::nullopt;
     found_.old_values = *values;
     found_.first_change = statements_.size();
+    const auto decline = [&](const std::string& why) {
+      if (creates_ == 0 || found_.columns.empty()) return std::nullopt;
+      for (const std::size_t i : found_.statements) report.decline(statements_[i], why);
+      return std::nullopt;
+    };
     for (const Restated& one : statements_) note_names(one.analysis.actions.front());
     for (std::size_t i = 0; i < statements_.size(); ++i) {
       const Actions& actions = statements_[i].analysis.actions;
       if (is_complete() && actions.size() > 1) continue;  // it may set a default beside other changes
       const auto taken = std::ranges::count_if(actions, [&](const Action& action) { return take(action, i); });
       if (taken == 0) continue;
-      if (taken != std::ssize(actions) || statements_[i].analysis.is_block) return std::nullopt;
+      if (taken != std::ssize(actions) || statements_[i].analysis.is_block)
+        return decline(line_of(statements_[i]) + " also does something else");
       if (!actions.front().is<op::CreateEnum>()) found_.first_change = std::min(found_.first_change, i);
       found_.statements.insert(i);
     }
-    return is_complete() && is_undisturbed() ? std::optional(std::move(found_)) : std::nullopt;
+    if (!is_complete()) return decline("the migration does not convert each column and then drop the old type");
+    if (!is_undisturbed()) return decline("another statement uses the type or its tables before it is replaced");
+    return std::move(found_);
   }
 
  private:
@@ -165,11 +174,12 @@ class EnumReader {
   int creates_ = 0;
 };
 
-std::optional<EnumReplacement> first_replacement(const Schema& before, const std::vector<Restated>& statements) {
+std::optional<EnumReplacement> first_replacement(const Schema& before, const std::vector<Restated>& statements,
+                                                 PatternReport& report) {
   for (const Restated& one : statements) {
     const Action& action = one.analysis.actions.front();
     if (one.piece || action.object.kind != ObjectKind::kType || !action.is<op::Drop, op::RenameObject>()) continue;
-    if (auto found = EnumReader(before, statements, action.object).read()) return found;
+    if (auto found = EnumReader(before, statements, action.object).read(report)) return found;
   }
   return std::nullopt;
 }
@@ -244,13 +254,11 @@ class EnumWriter {
     return is_mapped() ? "May USING also convert the values that new code has written?" : "";
   }
 
-  [[nodiscard]] std::string name_in_schema(const ObjectName& object, const std::string& name) const {
-    return sql_name({object.kind, object.schema == draft_.migration.schema ? "" : object.schema, name});
-  }
-  [[nodiscard]] std::string type() const { return name_in_schema(its_.type, its_.type.name); }
-  [[nodiscard]] std::string temporary() const { return name_in_schema(its_.type, temporary_); }
+  [[nodiscard]] std::string type() const { return name_beside(draft_, its_.type, its_.type.name); }
+  [[nodiscard]] std::string temporary() const { return name_beside(draft_, its_.type, temporary_); }
   [[nodiscard]] std::string alter(const EnumColumn& column) const {
-    return "ALTER TABLE " + name_in_schema(column.table, column.table.name) + " ALTER COLUMN " + sql_name(column.name);
+    return "ALTER TABLE " + name_beside(draft_, column.table, column.table.name) + " ALTER COLUMN " +
+           sql_name(column.name);
   }
   [[nodiscard]] std::string set_default(const EnumColumn& column) const {
     return alter(column) + " SET DEFAULT " + with_type_name(column.new_default, its_.created.name, its_.type.name);
@@ -340,16 +348,20 @@ class EnumWriter {
   std::string temporary_;
 };
 
-}  // namespace
-
-Result<bool> restate_enum_replacements(const SplitDraft& draft, std::vector<Restated>& statements) {
+Result<bool> restate_enum_replacements(const SplitDraft& draft, std::vector<Restated>& statements,
+                                       PatternReport& report) {
   bool found = false;
-  while (auto replacement = first_replacement(draft.directory, statements)) {
+  while (auto replacement = first_replacement(draft.directory, statements, report)) {
     statements = SYZYGY_TRY(EnumWriter(draft, statements, std::move(*replacement)).write());
     found = true;
   }
   return found;
 }
+
+}  // namespace
+
+const Pattern kEnumReplacement{
+    .purpose = "replace the enum in steps", .apply = restate_enum_replacements, .removes = true, .reorders = true};
 
 bool replaces_enum(const op::AlterColumnType& changed) {
   return type_named(changed.type).name.ends_with("_syzygy_new");
@@ -371,7 +383,7 @@ std::optional<Migration> without_enum_transactions(const Migration& migration, c
       continue;
     }
     if (!analyses[i].plain_wrapper || action.is<op::Begin>() != in_block) return std::nullopt;
-    if (in_block && !first_replacement(before, block)) return std::nullopt;
+    if (PatternReport unused; in_block && !first_replacement(before, block, unused)) return std::nullopt;
     in_block = !in_block;
     block.clear();
     const bool has_semicolon = result.up.text.substr(statement.offset + statement.text.size(), 1) == ";";

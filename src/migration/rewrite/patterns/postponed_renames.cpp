@@ -1,11 +1,14 @@
-#include "migration/rewrite/postponed_renames.h"
-#include "migration/rewrite/reversal.h"
-
+// Moves a column's rename behind the statements that use its new name.
+//
+// A bridged column keeps its old name until after the deployment, so its new indexes, constraints and defaults must be
+// written for that name.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "migration/rewrite/deparse.h"
+#include "migration/rewrite/patterns/patterns.h"
+#include "migration/rewrite/reversal.h"
 #include "migration/sql/column_substitution.h"
 #include "migration/sql/keywords.h"
 
@@ -82,8 +85,7 @@ bool makes_required(const Restated& statement, const Action& rename) {
 Restated rename_not_null(const SplitDraft& draft, const Restated& rename) {
   const Action& action = rename.analysis.actions.front();
   const ObjectName& table = action.object;
-  const std::string table_sql =
-      sql_name({table.kind, table.schema == draft.migration.schema ? "" : table.schema, table.name});
+  const std::string table_sql = name_beside(draft, table, table.name);
   const std::string old_name = servers_name({table.name, action.part, "not_null"});
   Restated made = restated_as(draft, rename,
                               fmt::format(R"(DO $syzygy$
@@ -116,15 +118,25 @@ bool down_uses_new_name(const SplitDraft& draft, const Action& rename) {
   return false;
 }
 
+// Nullptr if it can move. REQUIRES: its table is known.
+const char* why_rename_stays(const SplitDraft& draft, const Action& rename) {
+  if (down_uses_new_name(draft, rename)) return "the down migration uses that name";
+  return draft.schema.find_table(rename.object)->partitioned ? "the partitions name their own indexes" : nullptr;
+}
+
 // Moves statements[index] behind the last statement that it can pass and that needs it to. The routines in between that
 // need the rename stay behind it.
-bool postpone_rename(const SplitDraft& draft, std::vector<Restated>& statements, std::size_t index) {
+bool postpone_rename(const SplitDraft& draft, std::vector<Restated>& statements, std::size_t index,
+                     PatternReport& report) {
   const Restated rename = statements[index];
   const Action& action = rename.analysis.actions.front();
   if (!action.is<op::RenameColumn>() || rename.analysis.is_block) return false;
   const KnownColumn* column = draft.schema.column(action.object, action.part);
-  if (column == nullptr || down_uses_new_name(draft, action)) return false;
-  if (draft.schema.find_table(action.object)->partitioned) return false;  // its partitions name their own indexes
+  if (column == nullptr) return false;
+  if (const char* why = why_rename_stays(draft, action)) {
+    if (index + 1 < statements.size()) report.decline(rename, why);
+    return false;
+  }
   std::size_t last = index;
   bool becomes_required = false;
   std::vector<std::size_t> routines;
@@ -139,7 +151,10 @@ bool postpone_rename(const SplitDraft& draft, std::vector<Restated>& statements,
       continue;
     }
     const auto text = with_old_name(draft, statements[i], rename);
-    if (!text) break;
+    if (!text) {
+      report.decline(rename, line_of(statements[i]) + " cannot be written for the old name");
+      break;
+    }
     change_text(draft, statements[i], *text);
     becomes_required = becomes_required || (!column->not_null && makes_required(statements[i], action));
     last = i;
@@ -155,12 +170,17 @@ bool postpone_rename(const SplitDraft& draft, std::vector<Restated>& statements,
   return last != index;
 }
 
-}  // namespace
-
-bool postpone_renames(const SplitDraft& draft, std::vector<Restated>& statements) {
+Result<bool> postpone_renames(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
+  if (!draft.options.bridge_renames) return false;
   bool changed = false;
-  for (std::size_t i = statements.size(); i-- > 0;) changed = postpone_rename(draft, statements, i) || changed;
+  for (std::size_t i = statements.size(); i-- > 0;) changed = postpone_rename(draft, statements, i, report) || changed;
   return changed;
 }
+
+}  // namespace
+
+const Pattern kPostponedRenames{.purpose = "move the rename behind the statements that use the new name",
+                                .apply = postpone_renames,
+                                .reorders = true};
 
 }  // namespace syzygy::migration

@@ -5,14 +5,9 @@
 // session instead. Pure.
 #pragma once
 
-#include <vector>
-
-#include "migration/rewrite/restate.h"
+#include "migration/rewrite/draft.h"
 
 namespace syzygy::migration {
-
-// Removes those statements, and sets Restated::without_triggers of the ones between them. Returns whether it has.
-bool take_trigger_toggles(const SplitDraft& draft, std::vector<Restated>& statements);
 
 // REQUIRES: SplitDraft::pieces. Errors: SPLIT_REFUSED, if a piece of such a statement would fire the triggers.
 Result<void> check_triggers_are_skipped(const SplitDraft& draft);

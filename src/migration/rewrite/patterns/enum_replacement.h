@@ -6,14 +6,10 @@
 #pragma once
 
 #include <optional>
-#include <vector>
 
-#include "migration/rewrite/restate.h"
+#include "migration/rewrite/draft.h"
 
 namespace syzygy::migration {
-
-// Returns whether it found any. Errors: SPLIT_STAGE_NEEDED, with the value that the releases cannot share.
-Result<bool> restate_enum_replacements(const SplitDraft& draft, std::vector<Restated>& statements);
 
 // Whether the new type is such a temporary one.
 bool replaces_enum(const op::AlterColumnType& changed);
