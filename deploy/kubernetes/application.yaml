@@ -122,7 +122,7 @@ spec:
             - name: syzygy-config
               mountPath: /syzygy/config
         - name: syzygy-wait
-          image: "registry.example.com/syzygy:0.3.0"
+          image: "registry.example.com/syzygy:0.4.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -174,7 +174,7 @@ spec:
               readOnly: true
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
-          image: "registry.example.com/syzygy:0.3.0"
+          image: "registry.example.com/syzygy:0.4.0"
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command:
@@ -339,7 +339,7 @@ spec:
               mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
-          image: "registry.example.com/syzygy:0.3.0"
+          image: "registry.example.com/syzygy:0.4.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -497,7 +497,7 @@ spec:
                   mountPath: /syzygy/config
           containers:
             - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.3.0"
+              image: "registry.example.com/syzygy:0.4.0"
               imagePullPolicy: IfNotPresent
               workingDir: /syzygy/config
               command:
