@@ -47,7 +47,7 @@ class Patterns(StepsTest):
     def test_an_index_that_a_foreign_key_uses_is_refused(self):
         project = self.started(base=JOBS + "CREATE TABLE runs (code text REFERENCES jobs (code));\n")
         (project.root / SOURCE).write_text(WIDER_KEY)
-        self.ends(65, project.run("split", SOURCE, *LATE), "another name")
+        self.ends(65, project.run("split", SOURCE, *LATE), "another name", "a foreign key uses the old one")
 
     def test_a_renamed_unique_column_serves_upserts_under_both_names(self):
         change = 'DROP INDEX jobs_code;\nALTER TABLE jobs RENAME code TO label;\nCREATE UNIQUE INDEX jobs_label ON jobs ("label");\n'
@@ -76,7 +76,7 @@ class Patterns(StepsTest):
         (project.root / "migrations/0003_other.sql").write_text(
             change.replace("kind", "sort").replace("sorts", "kinds").replace("= 'jobs_", "= 'x_")
         )
-        self.ends(65, project.run("split", "migrations/0003_other.sql"), "DO block")
+        self.ends(65, project.run("split", "migrations/0003_other.sql"), "DO block", "not about its first statement")
 
     def test_a_new_table_has_its_key_before_the_deployment(self):
         change = "CREATE TABLE IF NOT EXISTS runs (job int);\nALTER TABLE runs ADD CONSTRAINT its_job FOREIGN KEY (job) REFERENCES jobs;\n"
@@ -93,6 +93,57 @@ class Patterns(StepsTest):
         self.split(project, change)
         self.ends(80, project.run(*LOCAL, "--pre-deploy"), "no migration has created it")
         self.assertEqual(project.sql("SELECT twice(2)"), [(4,)])
+
+    def test_a_drop_of_what_never_existed_becomes_a_guard(self):
+        for drop, create in (
+            ("DROP TABLE IF EXISTS runs, tries CASCADE", "CREATE TABLE runs (id int)"),
+            ("DROP INDEX IF EXISTS jobs_state", "CREATE INDEX jobs_state ON jobs (state)"),
+            ("ALTER TABLE jobs DROP COLUMN IF EXISTS size", "ALTER TABLE jobs ADD size int"),
+        ):
+            with self.subTest(drop):
+                self.ship(f"{drop};\n{create};\n")
+                project = self.started(base=JOBS)
+                self.split(project, f"{drop};\n{create};\n")
+                project.sql(create)
+                before = self.schema(project)
+                self.ends(80, project.run(*LOCAL, "--pre-deploy"), "no migration has created it")
+                self.assertEqual(self.schema(project), before)
+
+    def test_a_block_is_unwrapped_only_if_the_history_settles_its_condition(self):
+        block = """DO $$ BEGIN IF EXISTS (SELECT 1 FROM information_schema.columns c WHERE c.table_name = 'jobs' AND {}) THEN
+            ALTER TABLE jobs RENAME due TO deadline; END IF; END $$;"""
+        self.ship(block.format("column_name = 'due'"), between="SELECT due, deadline FROM jobs")
+        for condition in (
+            "column_name = 'code'",
+            "column_name = 'due' AND data_type = 'text'",
+            "column_name = 'due' AND table_schema = 'x'",
+        ):
+            with self.subTest(condition):
+                project = self.started(base=JOBS)
+                (project.root / SOURCE).write_text(block.format(condition))
+                self.ends(65, project.run("split", SOURCE), "cannot unwrap the block")
+
+    def test_several_indexes_of_one_drop_keep_their_names(self):
+        self.ship("DROP INDEX jobs_due, jobs_open;\nCREATE INDEX jobs_due ON jobs (due, id);\nCREATE INDEX jobs_open ON jobs (state);\n")
+
+    def test_a_constraint_takes_over_the_replica_identity(self):
+        identity = "ALTER TABLE jobs REPLICA IDENTITY USING INDEX jobs_code;\n"
+        for base, drop in (
+            (JOBS, "DROP INDEX jobs_code"),
+            (
+                JOBS.replace("CREATE UNIQUE INDEX jobs_code ON jobs", "ALTER TABLE jobs ADD CONSTRAINT jobs_code UNIQUE"),
+                "ALTER TABLE jobs DROP CONSTRAINT jobs_code",
+            ),
+        ):
+            with self.subTest(drop):
+                project, _ = self.ship(f"{drop};\nALTER TABLE jobs ADD CONSTRAINT jobs_code UNIQUE (code);\n", base=base + identity)
+                self.assertEqual(project.sql("SELECT indexrelid::regclass::text FROM pg_index WHERE indisreplident"), [("jobs_code",)])
+
+    def test_names_are_resolved_through_another_search_path(self):
+        path = "SET search_path TO shop, public;\n"
+        base = f"{JOBS}CREATE SCHEMA shop;\n{path}{JOBS}"
+        project, _ = self.ship(path + "DROP INDEX jobs_due;\nCREATE INDEX jobs_due ON jobs (due, id);\n", base=base)
+        self.assertEqual(project.sql("SELECT schemaname, indexname FROM pg_indexes WHERE indexdef ~ 'due, id'"), [("shop", "jobs_due")])
 
     def test_setting_the_own_search_path_turns_no_recipe_off(self):
         self.ship("SET search_path TO public;\nDROP INDEX jobs_due;\nCREATE INDEX jobs_due ON jobs (due, id);\n")

@@ -1,4 +1,5 @@
-ALTER TABLE posts ALTER COLUMN updated_at DROP DEFAULT;
-ALTER TABLE posts ALTER COLUMN updated_at DROP NOT NULL;
-ALTER TABLE posts ALTER COLUMN updated_at TYPE timestamptz USING updated_at::timestamptz;
-ALTER TABLE posts ALTER COLUMN updated_at SET NOT NULL;
+UPDATE users SET city = '' WHERE city IS NULL;
+ALTER TABLE users ALTER COLUMN city DROP DEFAULT;
+ALTER TABLE users ALTER COLUMN city DROP NOT NULL;
+ALTER TABLE users ALTER COLUMN city TYPE varchar(40) USING (city::varchar(40));
+ALTER TABLE users ALTER COLUMN city SET NOT NULL;

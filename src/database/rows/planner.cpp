@@ -79,7 +79,13 @@ class RowPlanner {
   void follow(const migration::PlannedStep& step) {
     file_ = step.file;
     if (!step.tool_id.empty()) changes_.lose_track(file_);  // a program, which may do more than its statements show
-    for (std::size_t i = 0; i < step.statements.size(); ++i) follow_statement(step.statements[i], step.analyses[i]);
+    std::ranges::copy(step.recorded_reverses, std::back_inserter(reverses_));
+    for (std::size_t i = 0; i < step.statements.size(); ++i) {
+      const std::string& text = step.statements[i].text;
+      if (step.recorded_reverses.empty() && migration::is_split_block(text))
+        std::ranges::move(migration::reverses_in_block(text), std::back_inserter(reverses_));
+      follow_statement(step.statements[i], step.analyses[i]);
+    }
   }
 
   std::vector<RowCheck> checks() && { return std::move(checks_); }
@@ -93,7 +99,6 @@ class RowPlanner {
       follow_backfill(*backfill);
     } else if (migration::is_split_block(statement.text) &&
                std::ranges::none_of(analysis.actions, &Action::is<op::Write>)) {
-      std::ranges::move(migration::reverses_in_block(statement.text), std::back_inserter(reverses_));
       for (const std::string& text : bridges_.open_block(statement.text, analysis)) follow_in_split_block(text);
     } else {
       follow_actions(statement.text, analysis);
@@ -155,7 +160,8 @@ class RowPlanner {
     const auto update = migration::read_update_text(statement);
     if (!update) return;
     std::erase_if(reverses_, [&](const auto& reverse) {
-      const auto& [column, value] = reverse;
+      const auto& [of_table, column, value] = reverse;
+      if (of_table != table_name) return false;
       bool reads_filled = false;
       const std::string back = migration::with_columns_replaced(value, [&](const std::string& name) {
         const auto filled = std::ranges::find(update->assignments, name, &migration::UpdateText::Assignment::column);
@@ -533,8 +539,8 @@ class RowPlanner {
   Changes changes_{tables_};
   PendingBridges bridges_{tables_};
   std::vector<RowCheck> checks_;
-  std::vector<RowCheck> of_backfills_;  // those of checks_ that no statement of the author implies
-  std::vector<std::pair<std::string, std::string>> reverses_;  // whose backfill has yet to follow
+  std::vector<RowCheck> of_backfills_;        // those of checks_ that no statement of the author implies
+  std::vector<migration::Reverse> reverses_;  // whose backfill has yet to follow
   // The current statement and action.
   std::string file_;
   std::size_t line_ = 0;

@@ -70,7 +70,8 @@ struct PlannedStep {
   bool overtakes = false;                       // an earlier migration of the directory is deferred
   std::optional<BackfillMarker> backfill = {};  // its statement runs in batches; `background`: this plan only queues it
   std::string tool_id = {};  // of a tool step, whose statements must not be run: its tool runs the migration of that ID
-  std::optional<StepWork> recorded_work = {};  // see work_of()
+  std::optional<StepWork> recorded_work = {};   // see work_of()
+  std::vector<Reverse> recorded_reverses = {};  // Script::reverses
 };
 
 // As its steps file records it, or else as it is recognised in what `split` has written. PostgreSQL only.

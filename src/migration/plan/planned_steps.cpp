@@ -105,6 +105,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   planned.decision = std::move(decision);
   planned.backfill = script.backfill;
   planned.recorded_work = script.work;
+  planned.recorded_reverses = script.reverses;
   if (script.captured.tool_reason) planned.tool_id = script.captured.records.front().id;
   return planned;
 }

@@ -54,6 +54,8 @@ struct Memory {
   std::map<std::string, bool> dropped_constraints;          // true if old code needs the constraint
   std::set<std::string> copies;                             // the new names of renamed columns
   std::map<std::string, std::string> moved;                 // the values of new columns that are also copied back
+  std::set<std::string> exported;                           // old columns that move to another table
+  std::vector<std::string> decisions;                       // see SplitResult
 };
 
 struct Context {

@@ -57,7 +57,9 @@ struct SplitDraft {
   bool rewritten = false;
   bool was_refused = false;  // as it is written, so restate() is to remove the statements that may be in the way
   std::vector<Declined> declined = {};
-  std::vector<std::string> notes = {};  // about the file as a whole
+  std::vector<std::string> notes = {};      // about the file as a whole
+  std::vector<std::string> decisions = {};  // as in SplitResult
+  std::size_t released_with = 0;
 
   [[nodiscard]] bool has_post_stage() const;
   [[nodiscard]] std::optional<Stage> answer_for(std::size_t statement) const;  // see SplitOptions::stage_for()

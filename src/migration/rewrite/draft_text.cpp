@@ -7,6 +7,7 @@
 
 #include "migration/rewrite/undo.h"
 #include "migration/rules/ignore.h"
+#include "migration/schema/unique_keys.h"
 #include "migration/source/formats.h"
 #include "migration/sql/readers.h"
 #include "migration/stage/transaction.h"
@@ -54,7 +55,9 @@ std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& con
              (!check || added.null_passes || one.get<op::AddColumn>().fills_itself);
     };
     const auto adds = [&](const Piece& piece) { return std::ranges::any_of(piece.analysis.actions, adds_column); };
-    if (std::ranges::none_of(draft.pieces, adds)) return {};
+    const bool is_unreleased = draft.released_with > 0 && added.null_passes &&
+                               draft.options.unreleased.distance_to(constraint.object, column) > 0;
+    if (!is_unreleased && std::ranges::none_of(draft.pieces, adds)) return {};
     added_elsewhere |= std::ranges::none_of(file.pieces, [&](std::size_t index) { return adds(draft.pieces[index]); });
   }
   if (!added_elsewhere) return {};
@@ -75,6 +78,18 @@ bool is_late_key_of_new_columns(const SplitDraft& draft, const Piece& piece) {
   if (piece.stage != Stage::kPostDeploy || (kind != ConstraintKind::kUnique && kind != ConstraintKind::kPrimaryKey))
     return false;
   return !columns_of(key).empty() && std::ranges::all_of(columns_of(key), is_new);
+}
+
+// Whether the piece drops a unique constraint that its transaction adds again. USING INDEX hides that from lint.
+bool drops_restored_key(const SplitDraft& draft, const Piece& piece, const DraftFile& file) {
+  if (!draft.options.writes_steps || file.stage != Stage::kPreDeploy || draft.answer_for(piece.statement)) return false;
+  const Action& drop = piece.subject();
+  const auto old = piece.analysis.actions.size() == 1 ? key_dropped_by(drop, draft.schema) : std::nullopt;
+  return std::ranges::any_of(file.pieces, [&](std::size_t index) {
+    const Action& add = draft.pieces[index].subject();
+    const auto key = draft.pieces[index].acts_as ? key_added_by(add) : std::nullopt;
+    return old && key && add.part == drop.part && related(add.object, drop.object) && reject_same_rows(*old, *key);
+  });
 }
 
 // Adds the settings that precede the file's statements, and the later ones that reset them.
@@ -105,6 +120,8 @@ std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
 std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const DraftFile& file) {
   std::string text;
   if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
+  if (drops_restored_key(draft, piece, file))
+    text += "-- syzygy:ignore drop-unique because an equivalent key replaces it\n";
   if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
   for (const Action& action : piece.analysis.actions) {
     const std::string_view rule = rule_misled_by_split(draft, action, file);

@@ -31,6 +31,7 @@ class TransactionSplitter {
       : migration_(migration), directory_(before), file_rules_(options.stages), options_(options) {
     // Settings for the whole file say nothing about a part of it.
     options_.stages = {};
+    options_.unreleased = {};  // one part would not know what another has filled
     options_.stages.new_constraint = options.stages.new_constraint;
     if (options.catalogue != nullptr) options_.catalogue = &database_.emplace(*options.catalogue);
   }
@@ -130,6 +131,7 @@ class TransactionSplitter {
       parts = std::move(split.parts);
       rewritten_ = rewritten_ || !parts.empty();
       std::ranges::move(split.notes, std::back_inserter(result_.notes));
+      std::ranges::move(split.decisions, std::back_inserter(result_.decisions));
       std::ranges::move(split.sources, std::back_inserter(result_.sources));
     }
     const auto slice = [&](const auto& all) {

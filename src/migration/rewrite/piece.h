@@ -95,6 +95,7 @@ struct Piece {
   std::vector<std::string> bridged;        // if it ends a bridge: the columns that the triggers read or write
   std::optional<std::size_t> opens_until;  // it opens a table's rows, and must commit with this statement, its drop
   FillAnswers fills;                       // as in SplitPart
+  std::vector<Reverse> reverses;           // likewise
 
   // Set by the splitter.
   std::size_t statement = 0;

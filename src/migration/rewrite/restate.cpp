@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/text.h"
+#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/schema/search_path.h"
 #include "migration/sql/keywords.h"
@@ -44,6 +46,11 @@ Result<bool> apply_pattern(const Pattern& pattern, const SplitDraft& draft, std:
   for (const Restated& one : statements)
     report.decline(one, "the file sets search_path, or creates a temporary object, between its statements");
   return false;
+}
+
+std::string drop_sql(const SplitDraft& draft, const Action& drop) {
+  return "DROP " + to_upper(to_string(drop.object.kind)) + (drop.if_exists ? " IF EXISTS " : " ") +
+         name_beside(draft, drop.object, drop.object.name) + (drop.cascade ? " CASCADE" : "");
 }
 
 void replace_statements(Half& half, std::vector<Restated> statements) {
@@ -110,6 +117,21 @@ Restated restated_alone(const SplitDraft& draft, const Restated& original, const
   return restated_as(draft, original, text.substr(0, head) + text.substr(begin, size));
 }
 
+std::vector<Restated> divided(const SplitDraft& draft, const Restated& original) {
+  const Actions& actions = original.analysis.actions;
+  const Action& first = actions.front();
+  const bool is_list = first.is<op::Drop>() && is_relation(first.object.kind);
+  if (actions.size() == 1 || original.analysis.is_block ||
+      (!is_list && command_count(original.statement.text) != actions.size()))
+    return {original};
+  std::vector<Restated> parts;
+  for (const Action* action : in_order(original.analysis))
+    parts.push_back(is_list ? restated_as(draft, original, drop_sql(draft, *action))
+                            : restated_alone(draft, original, *action));
+  parts.front().chunk.before = original.chunk.before;
+  return parts;
+}
+
 bool has_down_statements(const Migration& migration) {
   return migration.down && !from_first_token(Dialect::kPostgres, migration.down->text).empty();
 }
@@ -130,6 +152,7 @@ Result<void> restate(SplitDraft& draft) {
   replace_statements(draft.up, std::move(statements));
   draft.up.removed.indexes = std::move(report.indexes);
   draft.notes = std::move(report.notes);
+  draft.decisions = std::move(report.decisions);
   draft.rewritten = true;
   return {};
 }

@@ -42,6 +42,8 @@ Restated restated_as(const SplitDraft& draft, const Restated& original, const st
 
 // The same, for one subcommand of an ALTER TABLE.
 Restated restated_alone(const SplitDraft& draft, const Restated& original, const Action& subcommand);
+// A statement for each relation of a DROP, or each subcommand of an ALTER TABLE. Any other statement stays whole.
+std::vector<Restated> divided(const SplitDraft& draft, const Restated& original);
 // The offset and size of that subcommand in the statement's text.
 std::pair<std::size_t, std::size_t> extent_of(const Restated& statement, const Action& subcommand);
 // Keeps the statement's comments.

@@ -35,6 +35,7 @@ class Rewriter {
 
   // After the statements that pieces_of() has seen.
   [[nodiscard]] const Schema& schema() const { return schema_; }
+  [[nodiscard]] const std::vector<std::string>& decisions() const { return memory_.decisions; }
 
   // REQUIRES: called for each statement in order. Errors: as split_migration().
   Result<Pieces> pieces_of(std::size_t statement, const ClassifiedStatement& classified);

@@ -19,6 +19,7 @@
 #include "migration/rewrite/restate.h"
 #include "migration/rewrite/reverses.h"
 #include "migration/rewrite/rewriter.h"
+#include "migration/rewrite/safe_stages.h"
 #include "migration/rewrite/schedule.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/search_path.h"
@@ -74,6 +75,10 @@ class Splitter {
     result.sources = sources_of(draft_);
     std::ranges::move(notes_on_moved_changes(draft_), std::back_inserter(result.notes));
     for (const std::string& note : draft_.notes) result.notes.push_back(draft_.migration.up.path + ": " + note);
+    if (result.parts.empty()) return result;
+    result.decisions = std::move(draft_.decisions);
+    std::ranges::move(recipes_decisions_, std::back_inserter(result.decisions));
+    result.released_with = draft_.released_with;
     return result;
   }
 
@@ -166,6 +171,7 @@ class Splitter {
     draft_.classified =
         classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
     if (!draft_.options.unclear) use_context();
+    if (draft_.options.writes_steps && !draft_.options.organize) take_safe_stages(draft_);
     return {};
   }
 
@@ -346,6 +352,7 @@ class Splitter {
                                                                     : rewriter.pieces_of(i, draft_.classified[i]));
       for (Piece& piece : pieces) add_piece(i, std::move(piece), rewriter.schema());
     }
+    recipes_decisions_ = rewriter.decisions();
     keep_given_defaults();
     leave_dropped_incomplete();
     return {};
@@ -436,7 +443,10 @@ class Splitter {
       file.part.purposes = purposes_of(file);
       file.part.kind = draft_.pieces[file.pieces.front()].kind;
       file.part.work = draft_.pieces[file.pieces.front()].work;
-      for (const std::size_t index : file.pieces) file.part.fills.merge(draft_.pieces[index].fills);
+      for (const std::size_t index : file.pieces) {
+        file.part.fills.merge(draft_.pieces[index].fills);
+        std::ranges::move(draft_.pieces[index].reverses, std::back_inserter(file.part.reverses));
+      }
     }
   }
 
@@ -463,6 +473,7 @@ class Splitter {
   std::optional<Stage> answer_;
   std::optional<Stage> decided_;  // by `migrate`, if the statements were read in context
   std::vector<std::string> notes_;
+  std::vector<std::string> recipes_decisions_;
 };
 
 Result<SplitResult> split_transactions(const Migration& migration, const Schema& before, const SplitOptions& options) {
@@ -511,7 +522,9 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
   if (!split && options.writes_steps && split.error().metadata.contains("implied_by_steps")) {
     SplitOptions bridging = options;
     bridging.bridge_renames = true;
-    return split_migration(migration, before, bridging);
+    split = split_migration(migration, before, bridging);
+    if (split) split->decisions.emplace_back("a renamed column has both names until the post-deploy stage");
+    return split;
   }
   if (split) {
     split->answer = authors_stage(migration, options);

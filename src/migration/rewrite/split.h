@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "migration/rewrite/fill_answers.h"
 #include "migration/rewrite/purpose.h"
+#include "migration/rewrite/unreleased.h"
 #include "migration/schema/schema.h"
 #include "migration/source/orm.h"
 #include "migration/source/source.h"
@@ -33,13 +34,6 @@ struct LineAnswer {
   Stage stage = Stage::kPreDeploy;
   bool places = true;        // recipes may use it; otherwise it only confirms the stage that they choose
   bool settles_keys = true;  // it also answers the verdict's questions about keys and constraints
-};
-
-// How to compute an old column from the new ones that replace it. See reverses.h.
-struct Reverse {
-  std::string table;  // empty: whichever has the column
-  std::string column;
-  std::string value;  // SQL
 };
 
 struct SplitOptions {
@@ -68,6 +62,7 @@ struct SplitOptions {
   std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
   FillAnswers fills = {};
   Orm orm = Orm::kUnknown;  // see orm_of()
+  Unreleased unreleased = {};
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
@@ -93,8 +88,9 @@ struct SplitPart {
   Undo undo = {.obstacle = "runs statements that have no automatic undo"};
   bool answered = false;  // one of SplitOptions::answers names its stage, which the file records
   StepKind kind = no_transaction ? StepKind::kNoTransaction : StepKind::kTransaction;
-  TypedStatement work = {};  // what a kBackfill or a kVerify part runs
-  FillAnswers fills = {};    // the answers that it rests on, by "table.column"
+  TypedStatement work = {};            // what a kBackfill or a kVerify part runs
+  FillAnswers fills = {};              // the answers that it rests on, by "table.column"
+  std::vector<Reverse> reverses = {};  // see Script
 };
 
 // SQL of the result, and the author's statement that it comes from.
@@ -110,6 +106,8 @@ struct SplitResult {
   std::vector<std::string> notes;    // assumptions and limitations to show to the user
   std::optional<Stage> answer = {};  // the stage that the author gave, which the files record
   std::vector<SplitSource> sources = {};
+  std::vector<std::string> decisions = {};  // the questions that split has answered itself, each as a clause
+  std::size_t released_with = 0;            // see StepsFile
 };
 
 // `before`: the schema as replay_with_attachments() of the migrations before this one leaves it. Errors

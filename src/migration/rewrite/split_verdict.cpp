@@ -6,6 +6,7 @@
 #include "migration/rules/fixes.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/step_origins.h"
+#include "migration/source/steps.h"
 
 namespace syzygy::migration {
 namespace {
@@ -146,7 +147,9 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                          const SplitOptions& options, const ProjectVerdict& project) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
-  for (const Migration& migration : directory) pending.push_back(files.contains(migration.up.path));
+  for (const Migration& migration : directory)
+    pending.push_back(files.contains(migration.up.path) ||
+                      options.unreleased.paths.contains(original_of(migration).up.path));
   // A marker in the original has answered every question.
   const VerdictOptions judged{.dialect = options.dialect,
                               .stages = options.stages,
@@ -155,6 +158,7 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .severities = project.severities,
                               .released_with = project.released_with};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
+  std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });
   const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);
   std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
   SplitVerdict verdict;

@@ -71,6 +71,7 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
     step.up.text = migration_text(kPlain.name, {sql, part.no_transaction, header_of(part, split)}, {});
     step.up.stage = part.stage;
     step.up.work = StepWork{part.kind, part.work};
+    step.up.reverses = part.reverses;
     step.undo = part.undo;
   }
   if (steps.size() > kStepsMax)
@@ -83,8 +84,10 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
   if (old != listing.others.end() && !has_steps_header(old->second))
     return refuse((listing.path / name).string() + " exists, and is not a steps file; move it, and rerun the command");
   const bool replaces = old != listing.others.end();
-  return LaidFile{name, steps_file_text(migration, steps, answers, steps_format), replaces,
-                  replaces ? old->second : ""};
+  return LaidFile{
+      name,
+      with_decisions(steps_file_text(migration, steps, answers, steps_format), split.decisions, split.released_with),
+      replaces, replaces ? old->second : ""};
 }
 
 }  // namespace syzygy::migration

@@ -1,27 +1,15 @@
 #include <algorithm>
-#include <optional>
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/table_indexes.h"
+#include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
 namespace {
 
 bool is_unique_key(const KnownConstraint& constraint) {
   return constraint.kind == ConstraintKind::kUnique || constraint.kind == ConstraintKind::kPrimaryKey;
-}
-
-// The unique index that the action drops, by itself or with its constraint.
-std::optional<KnownIndex> dropped_unique_index(const Action& action, const Schema& schema) {
-  if (drops(action, ObjectKind::kIndex)) {
-    const KnownIndex* index = schema.index(action.object);
-    return index != nullptr && index->unique ? std::optional(*index) : std::nullopt;
-  }
-  const KnownConstraint* key =
-      action.is<op::DropConstraint>() ? schema.constraint(action.object, action.part) : nullptr;
-  if (key == nullptr || !is_unique_key(*key)) return std::nullopt;
-  return KnownIndex{.table = action.object, .columns = key->columns, .unique = true};
 }
 
 // Whether another key of the table rejects every duplicate that `dropped` did.
@@ -34,7 +22,8 @@ bool has_key_as_strict(const Schema& schema, const KnownTable& table, const Know
   }
   return std::ranges::any_of(indexes_of(schema, table), [&](const KnownIndex* index) {
     const bool same_rows = index->computed_from == dropped.computed_from && index->check == dropped.check;
-    return index->unique && is_subset(index->columns) && (index->computed_from.empty() || same_rows);
+    return index->unique && is_subset(index->columns) &&
+           (index->computed_from.empty() || same_rows || reject_same_rows(*index, dropped));
   });
 }
 
@@ -49,7 +38,7 @@ bool allows_new_duplicates(const Schema& after, const KnownIndex& dropped) {
 }
 
 void check_late_unique_drop(const Action& action, const Subject& subject, Report& report) {
-  const auto dropped = dropped_unique_index(action, subject.schema);
+  const auto dropped = key_dropped_by(action, subject.schema);
   if (!dropped) return;
   report.add({.message = "drops the unique " + part_of(action, "constraint") +
                          " after the deployment: until then, it rejects the duplicates that new code may write",

@@ -16,10 +16,16 @@ void check_one_way_copy(const Action& action, const Subject& subject, Report& re
   if (!action.is<op::AddColumn>() || !action.part.ends_with(kStateSuffix)) return;
   if (!is_split_block(subject.statement().text)) return;
   const std::string computed = action.part.substr(0, action.part.size() - kStateSuffix.size());
-  const auto completion = [table = action.object, helper = action.part, computed, block = subject.statement().text,
+  const auto is_copied_back = [table = action.object.name, recorded = subject.script.reverses,
+                               block = subject.statement().text](const std::string& column) {
+    if (recorded.empty()) return assigns_in_trigger(block, column);
+    return std::ranges::any_of(recorded,
+                               [&](const Reverse& one) { return one.table == table && one.column == column; });
+  };
+  const auto completion = [table = action.object, helper = action.part, computed, is_copied_back,
                            code = string_values(subject.dialect, subject.statement().text)](const LaterDrops& later) {
     const std::string input = later.column(table, [&](const std::string& column) {
-      return column != helper && column != computed && !assigns_in_trigger(block, column) &&
+      return column != helper && column != computed && !is_copied_back(column) &&
              std::ranges::any_of(code, [&](const std::string& body) { return uses_row_field(body, column); });
     });
     if (input.empty()) return std::string();

@@ -10,6 +10,8 @@ bool changes_column_type(const Action& action, const Subject& subject) {
   if (changed == nullptr || action.object.kind != ObjectKind::kTable) return false;
   if (subject.schema.use_of_column(action.object, action.part) == Use::kNew) return false;
   const KnownColumn* known = subject.schema.column(action.object, action.part);
+  const bool is_authors = origin_of(subject.dialect, subject.script.text) == FileOrigin::kAuthor;
+  if (known != nullptr && is_authors && subject.is_of_release(known->since)) return false;
   return known == nullptr || known->type != changed->type || known->collation.value_or("") != changed->collation;
 }
 

@@ -4,8 +4,8 @@
 namespace syzygy::migration {
 namespace {
 
-void check_revoke(const Action& action, const Subject&, Report& report) {
-  if (!is_revoke(action)) return;
+void check_revoke(const Action& action, const Subject& subject, Report& report) {
+  if (!is_revoke(action) || subject.schema.revokes_trigger_function(action)) return;
   report.add("revokes privileges that old code may still need");
 }
 

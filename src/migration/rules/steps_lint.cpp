@@ -16,6 +16,18 @@ LintOptions meaning_only(LintOptions options) {
   return options;
 }
 
+// A table of an earlier migration is new only to one of the same stage, which here only the steps show.
+std::vector<Migration> originals_of(const std::vector<Migration>& migrations) {
+  std::vector<Migration> originals = as_written(migrations);
+  for (Migration& one : originals) {
+    const StepsFile* file = one.steps_file.get();
+    if (file != nullptr && file->released_with > 0 && !file->steps.empty() &&
+        file->steps.back().up.stage == Stage::kPreDeploy)
+      one.up.stage = Stage::kPreDeploy;
+  }
+  return originals;
+}
+
 }  // namespace
 
 LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::vector<bool>& selected,
@@ -34,7 +46,7 @@ LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::
   if (split.empty()) return report;
 
   std::multimap<std::size_t, Finding> findings;  // by the position of their migration
-  LintReport of_originals = lint(as_written(migrations), selected_whole, meaning_only(options));
+  LintReport of_originals = lint(originals_of(migrations), selected_whole, meaning_only(options));
   for (Finding& finding : of_originals.findings) {
     const std::size_t position = finding.migration = positions[finding.id];
     if (split.contains(finding.id)) findings.emplace(position, std::move(finding));

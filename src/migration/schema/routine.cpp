@@ -9,7 +9,8 @@ Routine::Routine(const op::CreateRoutine& created)
       parameters(created.parameters),
       returns(created.returns),
       arguments_min(created.arguments_min),
-      arguments_max(created.arguments_max) {}
+      arguments_max(created.arguments_max),
+      for_triggers(created.for_triggers) {}
 
 bool Routine::accepts_calls_of(const Routine& old) const {
   if (old.signature.empty() || returns != old.returns || parameters.size() < old.parameters.size()) return false;

@@ -22,6 +22,7 @@ struct Routine {
   std::string returns;
   std::size_t arguments_min = 0;
   std::size_t arguments_max = 0;
+  bool for_triggers = false;
 };
 
 }  // namespace syzygy::migration

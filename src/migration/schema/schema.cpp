@@ -349,6 +349,13 @@ bool Schema::may_exist(const Action& dropped) const {
   return was_renamed(dropped.object) || was_renamed(dropped.on);
 }
 
+bool Schema::revokes_trigger_function(const Action& action) const {
+  if (!action.is<op::Revoke>() || action.on.kind != ObjectKind::kFunction) return false;
+  const std::map<std::string, Routine>& overloads = overloads_of(action.on);
+  const bool has_no_arguments = signature_of(action).empty() || signature_of(action) == "()";
+  return has_no_arguments && overloads.size() == 1 && overloads.begin()->second.for_triggers;
+}
+
 bool Schema::is_own(const ObjectName& relation) const {
   const Known* known = is_relation(relation.kind) ? find(key_of(relation)) : nullptr;
   return known != nullptr && known->migration != 0 && !known->perhaps;

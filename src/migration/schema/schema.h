@@ -131,6 +131,8 @@ class Schema {
   [[nodiscard]] const Routine* routine(const Action& action) const;
   // Whether the routine has no overloads and is declared STABLE or IMMUTABLE.
   [[nodiscard]] bool is_stable(const ObjectName& routine) const;
+  // Whether the action revokes EXECUTE on a trigger function, which only CREATE TRIGGER needs.
+  [[nodiscard]] bool revokes_trigger_function(const Action& action) const;
   // Whether earlier migrations already revoked everything that this REVOKE on a routine does.
   [[nodiscard]] bool is_revoked(const Action& revoke) const;
   // The columns of a view, the values of an enum; nullptr: not known.

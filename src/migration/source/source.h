@@ -25,6 +25,7 @@
 #include "migration/source/captured.h"
 #include "migration/source/step_work.h"
 #include "migration/sql/dialect.h"
+#include "migration/sql/generated/reverse.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::migration {
@@ -52,6 +53,8 @@ struct Script {
   std::optional<StepWork> work = std::nullopt;  // of a step whose steps file records it
   // The line in the file of each line of the text, ascending. Empty if they simply follow `first_line`.
   std::vector<std::size_t> lines = {};
+  // What the step's triggers copy back, if its steps file records that. Otherwise see reverses_in_block().
+  std::vector<Reverse> reverses = {};
 
   // Convert between the lines of the file, and those of the text counted from `first_line`.
   [[nodiscard]] std::size_t line_in_file(std::size_t line_in_text) const;

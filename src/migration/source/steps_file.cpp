@@ -1,6 +1,9 @@
 #include "migration/source/steps_file.h"
 
 #include <algorithm>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
+#include <charconv>
 #include <filesystem>
 #include <ranges>
 #include <utility>
@@ -28,6 +31,9 @@ constexpr std::string_view kStepsAnswers = "-- Answers:";
 constexpr std::string_view kStepsTables = "-- Tables: ";
 constexpr std::string_view kStepsDigests = "-- Digests: ";
 constexpr std::string_view kStepsStages = "-- Stages: ";
+constexpr std::string_view kStepsReverse = "-- Reverse: ";
+constexpr std::string_view kStepsDecided = "-- Decided: ";
+constexpr std::string_view kStepsReleasedWith = "-- Released with: ";
 constexpr std::string_view kTablesAfter = " after ";
 constexpr std::string_view kTablesOfDatabase = " and a database";
 constexpr std::string_view kStepMarker = "-- syzygy:step ";
@@ -116,6 +122,31 @@ std::string with_new_sum(std::string text) {
 std::string with_header_line(std::string text, std::string_view prefix, const std::string& rest) {
   text.insert(text.find("\n" + std::string(kStepsHeader)) + 1, std::string(prefix) + rest + "\n");
   return with_new_sum(std::move(text));
+}
+
+std::string reverse_lines(const std::vector<GeneratedStep>& steps) {
+  std::string lines;
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    for (const Reverse& one : steps[i].up.reverses)
+      lines += std::string(kStepsReverse) +
+               boost::json::serialize(boost::json::array{i + 1, one.table, one.column, one.value}) + "\n";
+  }
+  return lines;
+}
+
+void read_reverse_lines(std::string_view header, std::vector<GeneratedStep>& steps) {
+  for (const Line& line : lines_of(header)) {
+    if (!line.text.starts_with(kStepsReverse)) continue;
+    boost::system::error_code error;
+    const boost::json::value value = boost::json::parse(line.text.substr(kStepsReverse.size()), error);
+    const boost::json::array* fields = value.if_array();
+    if (fields == nullptr || fields->size() != 4 || std::ranges::count_if(*fields, &boost::json::value::is_string) != 3)
+      continue;
+    const auto step = fields->front().to_number<std::size_t>(error);
+    if (error || step == 0 || step > steps.size()) continue;
+    const auto text = [&](std::size_t i) { return std::string((*fields)[i].get_string()); };
+    steps[step - 1].up.reverses.push_back({text(1), text(2), text(3)});
+  }
 }
 
 // A marker of the file's own, and the text up to the next one.
@@ -282,6 +313,9 @@ StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::
     return file;
   }
   file.steps = std::move(*steps);
+  if (!file.edited) read_reverse_lines(header, file.steps);
+  const std::string_view earlier = rest_of_line(header, kStepsReleasedWith);
+  std::from_chars(earlier.data(), earlier.data() + earlier.size(), file.released_with);
   const Script& up = file.original.up;
   const bool is_current = up.content.starts_with(file.source) || differs_only_in_blanks(dialect, file, of_original);
   file.has_same_statements = is_current || header_digest(token_text(dialect, up.text)) == of_statements;
@@ -308,6 +342,7 @@ std::string steps_file_text(const Migration& original, const std::vector<Generat
     list += "-- " + std::string(3 - number.size(), ' ') + number + "  " + stage + words_of(steps[i]) + "\n";
   }
   if (!answers.empty()) list += std::string(kStepsAnswers) + sanitize_line(answers) + "\n";
+  list += reverse_lines(steps);
   return list + source_prefix(format) + original.up.content.substr(0, kStepsSourceDigits) + std::string(kStepsSum) +
          sum_of_steps_file(list + body) + "\n" + body;
 }
@@ -328,6 +363,13 @@ std::string with_binding(std::string text, const StepsBinding& binding) {
   return with_header_line(std::move(text), kStepsTables,
                           binding.tables + std::string(kTablesAfter) + binding.earlier +
                               std::string(binding.used_database ? kTablesOfDatabase : ""));
+}
+
+std::string with_decisions(std::string text, const std::vector<std::string>& decisions, std::size_t released_with) {
+  for (const std::string& one : decisions)
+    text = with_header_line(std::move(text), kStepsDecided, sanitize_line(one) + ".");
+  if (released_with == 0) return text;
+  return with_header_line(std::move(text), kStepsReleasedWith, std::to_string(released_with) + " earlier");
 }
 
 std::string with_digests(std::string text, Dialect dialect, const Migration& original,

@@ -60,6 +60,8 @@ struct StepsFile {
   std::string source = {};                   // the first digits of the checksum that the original had at the time
   bool has_same_statements = false;          // the original has changed at most in comments and white space
   std::vector<std::string> stages = {};      // see with_digests()
+  // The steps are safe only if this many migrations before them ship in the same release.
+  std::size_t released_with = 0;
 
   // The command that writes the file again.
   [[nodiscard]] std::string split_command() const;
@@ -77,7 +79,9 @@ std::string source_of_steps(std::string_view bytes);
 // Errors become StepsFile::refusal, with the reason STEPS_UNREADABLE or STEPS_OUTDATED.
 StepsFile read_steps_file(Dialect dialect, const std::string& bytes, const std::string& path, Migration original);
 
-// Only the text, stage and work of each GeneratedStep::up count. REQUIRES: 1 to kStepsMax steps.
+// Only the text, stage, work and reverses of each GeneratedStep::up count. REQUIRES: 1 to kStepsMax steps.
+//
+//   -- Reverse: [STEP,"TABLE","COLUMN","VALUE"]
 std::string steps_file_text(const Migration& original, const std::vector<GeneratedStep>& steps,
                             std::string_view answers, StepsFormat format = StepsFormat::kFirst);
 
@@ -89,6 +93,9 @@ std::string words_of(const GeneratedStep& step);
 
 // These add comments to the header, which no step's checksum covers. REQUIRES: `text` is from steps_file_text().
 std::string with_binding(std::string text, const StepsBinding& binding);
+//   -- Decided: CLAUSE.
+//   -- Released with: 2 earlier
+std::string with_decisions(std::string text, const std::vector<std::string>& decisions, std::size_t released_with);
 // The digests let a reader overlook changes to trailing blanks, in the original and in the file itself. `stages` are
 // the values of --stage, with the number of a statement in place of its line.
 //
@@ -96,7 +103,6 @@ std::string with_binding(std::string text, const StepsBinding& binding);
 //   -- Stages: 2=pre_deploy 4=post_deploy
 std::string with_digests(std::string text, Dialect dialect, const Migration& original,
                          const std::vector<std::string>& stages);
-// The text as steps_file_text() returned it.
 std::string without_binding_and_digests(std::string text);
 
 }  // namespace syzygy::migration

@@ -253,6 +253,18 @@ std::string with_column_renamed(std::string condition, std::string_view from, st
   return condition;
 }
 
+bool only_keeps_nulls_out(const std::string& condition, const std::vector<std::string>& columns) {
+  const auto tree = JsonTree::read(condition, kTextDepthMax);
+  if (!tree) return false;
+  const auto is_null_test = [&](const JsonValue& part) {
+    return part.contains("NullTest") &&
+           std::ranges::any_of(columns, [&](const std::string& column) { return says_not_null(part, column); });
+  };
+  const JsonValue& joined = child(tree->root(), "BoolExpr");
+  return view(joined, "boolop") == "AND_EXPR" ? std::ranges::all_of(list(joined, "args"), is_null_test)
+                                              : is_null_test(tree->root());
+}
+
 bool keeps_null_out(const std::string& condition, std::string_view column) {
   if (!condition.contains("IS_NOT_NULL")) return false;
   const auto tree = JsonTree::read(condition, kTextDepthMax);

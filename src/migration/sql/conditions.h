@@ -6,6 +6,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/sql/json.h"
 
@@ -18,6 +19,8 @@ std::string condition_text(const JsonValue& expression);
 bool implies(const std::string& premise, const std::string& wanted);
 // Whether the condition includes "column IS NOT NULL", alone or within AND.
 bool keeps_null_out(const std::string& condition, std::string_view column);
+// Whether the condition says no more than that some of these columns are not NULL.
+bool only_keeps_nulls_out(const std::string& condition, const std::vector<std::string>& columns);
 // The same condition after RENAME COLUMN.
 std::string with_column_renamed(std::string condition, std::string_view from, std::string_view to);
 

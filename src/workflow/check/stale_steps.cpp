@@ -68,6 +68,11 @@ migration::Diagnostic stale_diagnostic(const migration::StepsFile& file, const s
                  "this one uses, or what is built on it",
       .fixes = {{migration::Fix::Kind::kCommand, is_behind ? "rebase on " + base + ", and then run" : "",
                  file.split_command() + since}}};
+  if (file.released_with > 0 && !is_merged) {
+    stale.problem =
+        file.path + " was written to ship with the migrations before it, which have since been merged or changed";
+    stale.fixes.front().code = "syzygy split --base " + for_shell(base);
+  }
   if (is_merged) {
     stale.notes.push_back(
         "This migration is already on " + base +
@@ -78,7 +83,24 @@ migration::Diagnostic stale_diagnostic(const migration::StepsFile& file, const s
   return stale;
 }
 
+// Whether the steps take for unused what an earlier migration creates, although that has since been merged or changed.
+bool relies_on_other_branch(const Config& config, const BranchFiles& files, const migration::Listing& listing,
+                            const std::vector<Migration>& written, const Migration& one) {
+  if (!has_current_steps(one) || one.steps_file->released_with == 0) return false;
+  const std::optional<migration::StepsBinding>& binding = one.steps_file->binding;
+  return files.added.contains(migration::name_in(listing, one.up)) &&
+         (added_before(files, listing, written, one) < one.steps_file->released_with || !binding ||
+          binding->earlier != migration::binding_of(dialect_of(config), written, one).earlier);
+}
+
 }  // namespace
+
+std::size_t added_before(const BranchFiles& files, const migration::Listing& listing,
+                         const std::vector<Migration>& written, const Migration& migration) {
+  const Migration* first = &migration;
+  while (first != written.data() && files.added.contains(migration::name_in(listing, (first - 1)->up))) --first;
+  return static_cast<std::size_t>(&migration - first);
+}
 
 Result<std::set<std::string>> stale_on_branch(const Config& config, const std::string& base, const BranchFiles& files,
                                               const migration::Listing& listing,
@@ -86,6 +108,9 @@ Result<std::set<std::string>> stale_on_branch(const Config& config, const std::s
   auto stale = SYZYGY_TRY(stale_merged(config, base, files, listing, written));
   const auto is_own = [&](const Migration& one) { return has_branch_steps(config, files, one); };
   stale.merge(migration::with_stale_steps(dialect_of(config), written, is_own));
+  for (const Migration& one : written) {
+    if (relies_on_other_branch(config, files, listing, written, one)) stale.insert(one.up.path);
+  }
   return stale;
 }
 

@@ -16,6 +16,10 @@
 
 namespace syzygy::workflow {
 
+// How many of the migrations directly before `migration`, an element of `written`, the branch adds.
+std::size_t added_before(const BranchFiles& files, const migration::Listing& listing,
+                         const std::vector<migration::Migration>& written, const migration::Migration& migration);
+
 // The paths of their migrations. `written` are the migrations of `listing`, as written. Errors: those of git.h.
 Result<std::set<std::string>> stale_on_branch(const Config& config, const std::string& base, const BranchFiles& files,
                                               const migration::Listing& listing,

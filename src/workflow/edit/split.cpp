@@ -11,6 +11,7 @@
 #include "base/shell.h"
 #include "migration/rewrite/reverses.h"
 #include "migration/rewrite/steps_binding.h"
+#include "migration/source/amended_files.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis_cache.h"
 #include "migration/sql/keywords.h"
@@ -90,7 +91,7 @@ class Splits {
   // The files that the branch adds ship together.
   Attempt<SplitFiles> split_branch() && {
     is_branch_ = true;
-    BranchFiles branch = SYZYGY_TRY(or_exit(kExitUsage, branch_files(config_.dir, args_.since)));
+    BranchFiles branch = SYZYGY_TRY(or_exit(kExitUsage, Result<BranchFiles>(branch_)));
     for (const MovedSteps& move : steps_left_behind(config_, listing_, branch)) {
       keep_file({move.to, std::move(listing_.others.extract(move.from).mapped()), false, {}});
       result_.obsolete.push_back((listing_.path / move.from).string());
@@ -153,7 +154,7 @@ class Splits {
     if (writes_steps) migration->down.reset();  // it stays whole, and reverts all of the steps
     const auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
     const SplitDrafts drafts({config_, listing_, *format, migrations, *migration, schema, project_, proposed_reverses,
-                              writes_steps, is_stale});
+                              writes_steps, is_stale, writes_steps ? unreleased_before(migrations, *migration) : 0});
     const SplitAnswers recorded = recorded_answers(dialect_of(config_), migrations, *migration, is_stale);
     if (std::ranges::any_of(recorded, &SplitAnswer::is_stage)) staged_.insert(file);
 
@@ -224,18 +225,23 @@ class Splits {
     return given.size() < before;
   }
 
-  // For a file without a binding, only Git can show that the tables have changed.
+  // Only Git can show it for a file that has no binding, or that relies on its branch.
   [[nodiscard]] bool has_stale_steps(const std::vector<migration::Migration>& migrations,
                                      const migration::Migration& migration) const {
     if (!has_current_steps(migration)) return false;
     const auto is_it = [&](const migration::Migration& one) { return &one == &migration; };
     if (!migration::with_stale_steps(dialect_of(config_), migrations, is_it).empty()) return true;
-    if (migration.steps_file->binding) return false;
-    const auto base = args_.since.empty() ? default_base(config_.dir) : args_.since;
-    const auto branch = base ? branch_files(config_.dir, *base) : std::unexpected(base.error());
-    if (!branch) return false;
-    const auto stale = stale_on_branch(config_, *base, *branch, listing_, migrations);
+    if (!branch_ || (migration.steps_file->binding && migration.steps_file->released_with == 0)) return false;
+    const auto stale = stale_on_branch(config_, *base_, *branch_, listing_, migrations);
     return stale && stale->contains(migration.up.path);
+  }
+
+  // The steps of a merged migration may have begun, so a correction must assume what they did.
+  [[nodiscard]] std::size_t unreleased_before(const std::vector<migration::Migration>& migrations,
+                                              const migration::Migration& migration) const {
+    if (branch_ && branch_->added.contains(name_in(listing_, migration.up)))
+      return added_before(*branch_, listing_, migrations, migration);
+    return migration.steps_file ? migration.steps_file->released_with : 0;
   }
 
   // A file that is named together with a database is checked against that. Released clients need the exact source.
@@ -277,6 +283,8 @@ class Splits {
 
   void report(const Draft& draft, const fs::path& file, const std::string& path) const {
     report_notes(draft);
+    for (const std::string& one : draft.split.decisions)
+      context_.reporter.info(sanitize_line("note: " + path + ": " + one));
     if (args_.precedes_verdict) return;
     for (const migration::Diagnostic& note : draft.verdict.notes)
       context_.reporter.warn(describe(note, {.severity = ""}));
@@ -312,6 +320,8 @@ class Splits {
   const SplitRequest& args_;
   const AnswersByFile& own_answers_;
   const SplitAnswers given_ = answers_in(args_);
+  const Result<std::string> base_ = args_.since.empty() ? default_base(config_.dir) : args_.since;
+  const Result<BranchFiles> branch_ = base_ ? branch_files(config_.dir, *base_) : std::unexpected(base_.error());
   migration::ProjectVerdict project_{verdict_options(config_).severities};
   migration::Listing listing_;  // as it will be
   SplitFiles result_{listing_.path};

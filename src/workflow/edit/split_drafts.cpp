@@ -11,6 +11,7 @@
 #include "migration/rewrite/steps_layout.h"
 #include "migration/source/text.h"
 #include "migration/sql/white_space.h"
+#include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 
 namespace syzygy::workflow {
@@ -33,6 +34,8 @@ SplitDrafts::SplitDrafts(SplitSubject subject) : of_(std::move(subject)), input_
   };
   if (of_.writes_steps && !(input_.steps_file && std::ranges::any_of(input_.steps_file->steps, has_blanks)))
     input_.up.text = migration::without_trailing_blanks(dialect_of(of_.config), input_.up.text);
+  unreleased_ = migration::find_unreleased({of_.migrations.data(), &of_.migration}, of_.unreleased,
+                                           verdict_options(of_.config).stages);
 }
 
 Draft SplitDrafts::with(const SplitAnswers& answers) const {
@@ -62,6 +65,7 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   SYZYGY_TRY(check_recorded_reverses(of_.migration, options));
   if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
   options.writes_steps = of_.writes_steps;
+  options.unreleased = unreleased_;
   options.orm = orm_of(of_.migration);
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;

@@ -33,6 +33,7 @@ struct SplitSubject {
   std::vector<migration::Reverse> proposed_reverses;
   bool writes_steps;  // instead of migrations
   bool is_stale;
+  std::size_t unreleased;  // the number of migrations directly before it that ship with it
 };
 
 class SplitDrafts {
@@ -53,7 +54,8 @@ class SplitDrafts {
   [[nodiscard]] bool keeps_following(const SplitAnswers& answers) const;
 
   SplitSubject of_;
-  migration::Migration input_;                              // of the recipes
+  migration::Migration input_;  // of the recipes
+  migration::Unreleased unreleased_;
   mutable std::optional<migration::StepsBinding> binding_;  // costs a replay, so it is computed on first use
 };
 

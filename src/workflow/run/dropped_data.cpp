@@ -59,10 +59,12 @@ std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Mi
     return step.up.text.contains("_verify") && other.up.text.contains("syzygy");
   };
   std::vector<migration::Statement> statements;
+  std::vector<migration::Reverse> reverses;
   for (const migration::Migration* later = &step; later != directory.data() && is_earlier_step(*(later - 1)); --later) {
     const auto read = migration::statements_of(migration::Dialect::kPostgres, (later - 1)->up);
     if (!read) return {};
     statements.insert(statements.begin(), read->begin(), read->end());
+    reverses.insert(reverses.begin(), (later - 1)->up.reverses.begin(), (later - 1)->up.reverses.end());
   }
   std::erase_if(statements, [&](const migration::Statement& statement) {
     const auto validation = step.step > 0 ? std::nullopt : migration::read_validation(statement.text);
@@ -70,7 +72,7 @@ std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Mi
     const std::string& name = validation->name;
     return !step.up.text.contains(name.starts_with('"') ? name.substr(1, name.size() - 2) : name);
   });
-  return migration::moved_columns(statements);
+  return migration::moved_columns(statements, std::move(reverses));
 }
 
 // A down migration brings back a table or column, but not its values. Those of a moved column it has to move back.

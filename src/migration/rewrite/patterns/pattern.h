@@ -20,6 +20,7 @@ struct PatternReport {
 
   std::vector<Declined> declined;
   std::vector<std::string> notes;
+  std::vector<std::string> decisions;  // see SplitResult
   std::vector<ReplacedIndex> indexes;  // see RemovedStatements
 };
 

@@ -8,21 +8,23 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rules/messages.h"
+#include "migration/schema/unique_keys.h"
 #include "migration/sql/generated/pattern.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
 namespace {
 
 const Action* sole_action(const Restated& one) {
   const bool is_plain = !one.piece && !one.analysis.is_block && one.analysis.actions.size() == 1;
-  return is_plain && !one.analysis.actions.front().concurrently ? &one.analysis.actions.front() : nullptr;
+  return is_plain ? &one.analysis.actions.front() : nullptr;
 }
 
 std::optional<Dependent> dropped_index(const Schema& schema, const Restated& one) {
   const Action* drop = sole_action(one);
   const KnownIndex* known =
       drop != nullptr && drops(*drop, ObjectKind::kIndex) && !drop->cascade ? schema.index(drop->object) : nullptr;
-  const KnownTable* table = known != nullptr ? schema.table(known->table) : nullptr;
+  const KnownTable* table = known != nullptr ? schema.find_table(known->table) : nullptr;
   auto index =
       table != nullptr && !table->partitioned ? schema.dependent(known->table, known->name.name) : std::nullopt;
   return index && !index->is_constraint ? index : std::nullopt;
@@ -57,28 +59,19 @@ Restated after_everything(const SplitDraft& draft, const Restated& original, con
   return made;
 }
 
-std::string swap_sql(const SplitDraft& draft, const Dependent& old, const std::string& temporary) {
-  const std::string index = name_beside(draft, old.table, old.name);
-  const std::string identity = fmt::format(
-      "  IF (SELECT indisreplident FROM pg_index WHERE indexrelid = {}::regclass) THEN\n"
-      "    ALTER TABLE {} REPLICA IDENTITY USING INDEX {};\n  END IF;\n",
-      as_sql_text(index), name_beside(draft, old.table, old.table.name), sql_name(temporary));
-  return fmt::format("DO $syzygy$\nBEGIN\n{}  DROP INDEX {};\n  ALTER INDEX {} RENAME TO {};\nEND\n$syzygy$",
-                     old.is_unique() ? identity : "", index, name_beside(draft, old.table, temporary),
-                     sql_name(old.name));
-}
-
-// Empty if the statement has another form.
-std::string with_index_name(const std::string& create, const std::string& name) {
-  for (const char* head : {"CREATE INDEX ", "CREATE UNIQUE INDEX "}) {
-    if (const auto parts = match_sql(create, std::string(head) + "{name} ON {rest}"))
-      return head + sql_name(name) + " ON " + parts->at("rest");
+// The index that `create` builds, with these columns quoted as Dependent::body_with() does.
+std::optional<Dependent> index_after(Schema schema, std::span<const Restated> statements, const Action& create,
+                                     const std::vector<std::string>& columns) {
+  for (const Restated& one : statements) schema.apply(one.analysis);
+  auto made = schema.dependent(create.on, create.object.name);
+  for (const std::string& name : columns) {
+    if (made) made->body = made->body_with(name, name);
   }
-  return {};
+  return made;
 }
 
 // Around a column's rename, with the same definition: the index stays, and only gets its new name.
-Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
+Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
   bool changed = false;
   for (std::size_t drop = statements.size(); drop-- > 0;) {
     auto old = dropped_index(draft.schema, statements[drop]);
@@ -91,13 +84,11 @@ Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>
       }
       const Action* create = index_built_on(old->table, statements[i]);
       if (new_names.empty() || create == nullptr || create->object.name.empty()) continue;
-      Schema after = draft.schema;
-      for (const Restated& one : std::span(statements).first(i + 1)) after.apply(one.analysis);
-      auto made = after.dependent(old->table, create->object.name);
-      for (const std::string& name : new_names) {
-        if (made) made->body = made->body_with(name, name);  // so that both quote it alike
+      const auto made = index_after(draft.schema, std::span(statements).first(i + 1), *create, new_names);
+      if (!made || !made->body || made->body != old->body || made->kind != old->kind) {
+        report.decline(statements[drop], "the new index has another definition");
+        continue;
       }
-      if (!made || !made->body || made->body != old->body || made->kind != old->kind) continue;
       if (made->name == old->name) {
         statements.erase(statements.begin() + static_cast<std::ptrdiff_t>(i));
       } else {
@@ -114,37 +105,133 @@ Result<bool> keep_renamed_indexes(const SplitDraft& draft, std::vector<Restated>
   return changed;
 }
 
-Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
-  bool changed = false;
-  for (std::size_t drop = statements.size(); drop-- > 0;) {
-    const auto old = dropped_index(draft.schema, statements[drop]);
-    for (std::size_t i = drop + 1; old && i < statements.size() && !needs_absence(*old, statements[i]); ++i) {
-      const Action* create = index_built_on(old->table, statements[i]);
-      if (create == nullptr || create->object.name != old->name) continue;
-      const std::string temporary = made_name({"syzygy_new", old->name});
-      const std::string build = with_index_name(statements[i].statement.text, temporary);
-      if (build.empty() || may_serve_foreign_key(draft.schema, *old)) break;
-      const Statement& dropping = statements[drop].statement;
-      if (old->is_unique() && draft.options.stage_for(dropping.place.line) != Stage::kPostDeploy) {
-        return refusal_at(Dialect::kPostgres, draft.migration.up.path, dropping,
-                          {"SPLIT_STAGE_NEEDED",
-                           "replaces unique " + old->description() + ", which stays until after the deployment",
-                           "Does new code write only what the old index allows?",
-                           {stage_fix("if so", Stage::kPostDeploy),
-                            model_fix("if not, release the new index before the code that needs it")}});
-      }
-      Restated swap =
-          after_everything(draft, statements[drop], swap_sql(draft, *old, temporary),
-                           {"replace_" + old->name, "replace index " + old->name + " with its new version", true});
-      swap.chunk.before = statements[drop].chunk.before +
-                          "-- syzygy:ignore drop-index because the swap must be atomic, and its lock is brief\n";
-      change_text(draft, statements[i], build);
-      statements.insert(statements.begin() + static_cast<std::ptrdiff_t>(i + 1), std::move(swap));
-      statements.erase(statements.begin() + static_cast<std::ptrdiff_t>(drop));
-      changed = true;
-      break;
-    }
+// ---- Under the same name: the new index is built under a temporary one, and is swapped in after the deployment.
+
+std::optional<Dependent> dropped_index_or_key(const Schema& schema, const Restated& one) {
+  const Action* drop = sole_action(one);
+  if (drop == nullptr || !drop->is<op::DropConstraint>()) return dropped_index(schema, one);
+  const KnownTable* table = schema.table(drop->object);
+  auto key = table != nullptr && !table->partitioned && !drop->cascade ? schema.dependent(drop->object, drop->part)
+                                                                       : std::nullopt;
+  return key && key->kind == ConstraintKind::kUnique ? key : std::nullopt;
+}
+
+// The recipe for ADD UNIQUE covers a constraint that replaces a constraint.
+bool takes_name_of(const Dependent& old, const Restated& one) {
+  if (const Action* create = index_built_on(old.table, one)) return create->object.name == old.name;
+  const Action* add = sole_action(one);
+  return add != nullptr && !old.is_constraint && add->is<op::AddConstraint>() &&
+         constraint_kind(*add) == ConstraintKind::kUnique && old.is_called(add->object, add->part);
+}
+
+// The statements that build the new index as `temporary`, and then give it the old name.
+std::optional<UniqueApart> built_aside(const SplitDraft& draft, const Dependent& old, const Restated& create,
+                                       const std::string& temporary) {
+  const std::string& text = create.statement.text;
+  const auto aside =
+      create.analysis.alters_table
+          ? unique_apart(text, 0, name_beside(draft, old.table, old.table.name), old.name, temporary)
+          : UniqueApart{text,
+                        "ALTER INDEX " + name_beside(draft, old.table, temporary) + " RENAME TO " + sql_name(old.name),
+                        temporary};
+  if (!aside) return std::nullopt;
+  for (const std::string head : {"CREATE INDEX ", "CREATE UNIQUE INDEX "}) {
+    if (const auto parts = match_sql(aside->index, head + "{name} ON {rest}"))
+      return UniqueApart{head + sql_name(temporary) + " ON " + parts->at("rest"), aside->constraint, temporary};
   }
+  return std::nullopt;
+}
+
+std::string swap_sql(const SplitDraft& draft, const Dependent& old, const UniqueApart& aside) {
+  const std::string index = name_beside(draft, old.table, old.name);
+  const std::string alter = "ALTER TABLE " + name_beside(draft, old.table, old.table.name);
+  const std::string identity = fmt::format(
+      "  IF (SELECT indisreplident FROM pg_index WHERE indexrelid = {}::regclass) THEN\n"
+      "    {} REPLICA IDENTITY USING INDEX {};\n  END IF;\n",
+      as_sql_text(index), alter, sql_name(aside.name));
+  return fmt::format("DO $syzygy$\nBEGIN\n{}  {};\n  {};\nEND\n$syzygy$", old.is_unique() ? identity : "",
+                     old.is_constraint ? alter + " DROP CONSTRAINT " + sql_name(old.name) : "DROP INDEX " + index,
+                     aside.constraint);
+}
+
+Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old, const Restated& drop,
+                                  const Restated& create) {
+  const auto was = key_dropped_by(drop.analysis.actions.front(), draft.schema);
+  const auto is = key_added_by(create.analysis.actions.front());
+  if (!was || (is && reject_same_rows(*was, *is)) ||
+      draft.options.stage_for(drop.statement.place.line) == Stage::kPostDeploy)
+    return {};
+  return refusal_at(Dialect::kPostgres, draft.migration.up.path, drop.statement,
+                    {"SPLIT_STAGE_NEEDED",
+                     "replaces unique index " + old.name + ", which stays until after the deployment",
+                     "Does new code write only what the old index allows?",
+                     {stage_fix("if so", Stage::kPostDeploy),
+                      model_fix("if not, release the new index before the code that needs it")}});
+}
+
+// Whether a statement below the new index may work only after the swap. A foreign key would bind to the old index.
+bool needs_swap(const Dependent& old, const Restated& create, const Restated& one) {
+  const auto refers_to_it = [&](const Action& action) {
+    return same_object(action.other, old.table) && has_any_name(one.statement.text, old.key);
+  };
+  return has_any_name(one.statement.text, {&old.name, 1}, 1) ||
+         std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
+           if (action.is<op::Opaque, op::Unknown, op::Set>() || refers_to_it(action) ||
+               std::ranges::any_of(parts_of(action), refers_to_it))
+             return true;
+           if (action.is<op::DropColumn, op::AlterColumnType>())
+             return same_object(action.object, old.table) &&
+                    (old.uses(action.object, action.part) || has_any_name(create.statement.text, {&action.part, 1}));
+           return same_object(action.object, old.table) && action.is<op::Write, op::Drop, op::Rename, op::SetSchema>();
+         });
+}
+
+Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statements, std::size_t position,
+                        PatternReport& report) {
+  const auto drop = statements.begin() + static_cast<std::ptrdiff_t>(position);
+  const auto found = dropped_index_or_key(draft.schema, *drop);
+  if (!found) return false;
+  const Dependent& old = *found;
+  const auto create =
+      std::find_if(drop, statements.end(), [&](const Restated& one) { return takes_name_of(old, one); });
+  if (create == statements.end()) return false;
+  const auto decline = [&](std::string why) {
+    report.decline(*drop, std::move(why));
+    return false;
+  };
+  const auto user = std::find_if(drop + 1, create, [&](const Restated& one) { return needs_absence(old, one); });
+  if (user != create) return decline(line_of(*user) + " may need the old one to be gone");
+  if (may_serve_foreign_key(draft.schema, old)) return decline("a foreign key uses the old one");
+  const auto aside = built_aside(draft, old, *create, made_name({"syzygy_new", old.name}));
+  if (!aside) return decline("it cannot be built under another name");
+  SYZYGY_TRY(ask_about_uniqueness(draft, old, *drop, *create));
+  Restated swap =
+      after_everything(draft, *drop, swap_sql(draft, old, *aside),
+                       {"replace_" + old.name, "replace index " + old.name + " with its new version", true});
+  swap.chunk.before =
+      drop->chunk.before + "-- syzygy:ignore drop-index because the swap must be atomic, and its lock is brief\n";
+  change_text(draft, *create, aside->index);
+  *drop = std::move(swap);
+  std::rotate(drop, drop + 1, std::find_if(create + 1, statements.end(), [&](const Restated& one) {
+                return needs_swap(old, *create, one);
+              }));
+  report.decisions.push_back("index " + old.name + " stays until its new version is swapped in, after the deployment");
+  return true;
+}
+
+Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
+  std::vector<Restated> result;
+  for (const Restated& one : statements) {
+    const std::vector<Restated> parts =
+        drops(one.analysis.actions.front(), ObjectKind::kIndex) ? divided(draft, one) : std::vector{one};
+    result.insert(result.end(), parts.begin(), parts.end());
+  }
+  bool changed = false;
+  for (std::size_t i = result.size(); i-- > 0;) {
+    const bool swapped = SYZYGY_TRY(swap_index(draft, result, i, report));
+    changed = changed || swapped;
+  }
+  if (changed) statements = std::move(result);
   return changed;
 }
 

@@ -11,6 +11,8 @@
 #include "base/text.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/reversal.h"
+#include "migration/rules/trigger_code.h"
+#include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/keywords.h"
 
@@ -47,14 +49,36 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
   return found;
 }
 
-// A rename or a type change fires no trigger, so its copy should fire none. The other backfills write a column of the
-// application, and do as the author's statement does.
-Triggers backfill_triggers(const Context& context, const Preconditions& preconditions) {
-  using Recipe = Preconditions::Recipe;
-  const bool only_copies = preconditions.recipe == Recipe::kRename || preconditions.recipe == Recipe::kConvert;
-  const bool knows_any = !update_triggers(context.schema, preconditions.table).empty();
-  if (!context.skips_triggers() && (!only_copies || !knows_any)) return Triggers::kFire;
-  return context.options.allow_triggers ? Triggers::kSkipIfAllowed : Triggers::kSkip;
+// The trigger that computes the column runs last, so it would see an input as the table's own triggers have changed it.
+bool may_change_inputs(const Context& context, const Action& update) {
+  TriggerCode code;
+  for (const Migration& migration : context.options.earlier) {
+    const auto statements = statements_of(Dialect::kPostgres, migration.up);
+    if (!statements) return true;
+    code.begin(*statements, analyses_of(Dialect::kPostgres, *statements, context.directory, migration.schema), 0);
+  }
+  code.begin(context.statements, context.migration, 0);
+  const std::vector<std::string>& inputs = update.get<op::Update>().inputs;
+  return std::ranges::any_of(update_triggers(context.schema, update.object), [&](const std::string& name) {
+    return std::ranges::none_of(code.installed().all(), [&](const InstalledTrigger& trigger) {
+      if (trigger.name != name || !same_object(trigger.table, update.object)) return false;
+      const std::string function = code.definition_of(trigger.function);
+      return !function.empty() && !has_any_name(trigger.definition, inputs, 1) && !has_any_name(function, inputs, 2);
+    });
+  });
+}
+
+// Whether the author's UPDATE would fire the table's triggers as its backfill does: once for every row.
+bool fires_triggers_anyway(const Context& context) {
+  const Action& action = context.analysis.actions.front();
+  const auto* const update = action.as<op::Update>();
+  if (!context.options.writes_steps || context.skips_triggers() || update == nullptr || update->assigned.size() != 1)
+    return false;
+  const Added* added = context.added_column(action.object, update->assigned.front());
+  const bool selects_all = added != nullptr && added->starts_null() && update->filtered_by == update->assigned &&
+                           update->fills_nulls == added->action.part;
+  return (update->whole_table || selects_all) && !update_triggers(context.schema, action.object).empty() &&
+         !may_change_inputs(context, action);
 }
 
 Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions& preconditions,
@@ -70,6 +94,11 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
   }
   const std::string fires = "updates every row and fires " + trigger_list(fired);
   if (!fired.empty() && !context.options.allow_triggers) {
+    if (fires_triggers_anyway(context)) {
+      context.memory.decisions.push_back("the backfill of " + preconditions.column + " fires " + trigger_list(fired) +
+                                         ", as the UPDATE would");
+      return Tolerated{.triggers = triggers};
+    }
     const std::string alter = "ALTER TABLE " + preconditions.table_sql;
     std::vector<Fix> fixes;
     if (!skips)
@@ -121,6 +150,16 @@ void note_unvalidated_checks(const Context& context, const ObjectName& table, co
 }
 
 }  // namespace
+
+// A rename or a type change fires no trigger, so its copy should fire none. The other backfills write a column of the
+// application, and do as the author's statement does.
+Triggers backfill_triggers(const Context& context, const Preconditions& preconditions) {
+  using Recipe = Preconditions::Recipe;
+  const bool only_copies = preconditions.recipe != Recipe::kDefault && preconditions.recipe != Recipe::kDerive;
+  const bool knows_any = !update_triggers(context.schema, preconditions.table).empty();
+  if (!context.skips_triggers() && (!only_copies || !knows_any)) return Triggers::kFire;
+  return context.options.allow_triggers ? Triggers::kSkipIfAllowed : Triggers::kSkip;
+}
 
 Result<std::string> guard_for(const Context& context, const Preconditions& preconditions, const std::string& what,
                               std::vector<Fix> alternatives) {
@@ -224,7 +263,8 @@ Pieces bridge_pieces(const Context& context, const Action& action, const Precond
   const std::string& subject = action.is<op::Rename>() ? new_name_of(action) : preconditions.column;
   // Unless the author has accepted some of the table's triggers, the guard makes sure that the backfill fires none.
   const bool may_fire_triggers =
-      context.options.allow_triggers && !update_triggers(context.schema, action.object).empty();
+      fires_triggers_anyway(context) ||
+      (context.options.allow_triggers && !update_triggers(context.schema, action.object).empty());
   const Backfill fill{.table = bridge.table,
                       .set = bridge.backfill,
                       .where = "NOT (" + bridge.condition + ")" + (may_fire_triggers ? "" : " AND " + bridge.bypass()),

@@ -13,6 +13,7 @@
 
 namespace syzygy::migration::recipes {
 
+Triggers backfill_triggers(const Context& context, const Preconditions& preconditions);
 // Returns the guard for the generated file, or a refusal built from `what`, the obstacle and `alternatives`.
 Result<std::string> guard_for(const Context& context, const Preconditions& preconditions, const std::string& what,
                               std::vector<Fix> alternatives);

@@ -360,7 +360,12 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
     purpose->phrase += " and " + old_columns;
   }
   const std::string plans = is_inferred ? "" : plan_reverses_sql(move, bridge.table);
-  return computing_pieces(context, fills_all, preconditions, *guard + plans, std::move(bridge), computing);
+  Pieces pieces = computing_pieces(context, fills_all, preconditions, *guard + plans, std::move(bridge), computing);
+  const auto unqualified = [](const std::string& column) { return sql_name(column); };
+  for (const Move::OldColumn& column : move.from)
+    pieces.front().reverses.push_back(
+        {action.object.name, column.name, with_columns_replaced(column.reverse, unqualified)});
+  return pieces;
 }
 
 }  // namespace

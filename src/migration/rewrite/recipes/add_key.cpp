@@ -1,4 +1,6 @@
 // ADD UNIQUE and ADD PRIMARY KEY: the index is built CONCURRENTLY, and the constraint then takes it.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -8,6 +10,29 @@
 
 namespace syzygy::migration::recipes {
 namespace {
+
+// The table loses its replica identity with the old key, and a published one would then reject every UPDATE.
+std::string keep_replica_identity(const Context& context, const Action& key, const std::string& name) {
+  const auto is_required = [&](const std::string& column) {
+    const KnownColumn* known = context.initial.column(key.object, column);
+    return known != nullptr && known->not_null;
+  };
+  const KnownConstraint* old = context.initial.constraint(key.object, name);
+  if (old == nullptr || old->kind != ConstraintKind::kUnique || key.get<op::AddConstraint>().deferrable ||
+      !std::ranges::all_of(old->columns, is_required) || !std::ranges::all_of(columns_of(key), is_required)) {
+    return {};
+  }
+  return fmt::format(R"(;
+DO $syzygy$
+BEGIN
+  IF (SELECT relreplident = 'i' FROM pg_class WHERE oid = {0}::regclass)
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = {0}::regclass AND indisreplident) THEN
+    ALTER TABLE {1} REPLICA IDENTITY USING INDEX {2};
+  END IF;
+END
+$syzygy$)",
+                     as_sql_text(context.table_of(key)), context.table_of(key), sql_name(name));
+}
 
 // A concurrent index, and the constraint that takes it.
 Replacement add_key(const Context& context, const Action& action, Stage stage) {
@@ -32,7 +57,10 @@ Replacement add_key(const Context& context, const Action& action, Stage stage) {
     return std::nullopt;
   }
   Pieces pieces{key_index_piece(context, stage, 0, action, *apart), principal_piece(stage, 1, apart->constraint)};
-  if (replaces) pieces.front().rank = Piece::Rank::kScaffolding;
+  if (replaces) {
+    pieces.front().rank = Piece::Rank::kScaffolding;
+    pieces.back().text += keep_replica_identity(context, action, name);
+  }
   Action named = action;  // USING INDEX does not show which columns the constraint needs
   named.part = name;
   pieces.back().acts_as = context.analysis_of(named);

@@ -194,12 +194,14 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
   }
 }
 
-Replacement change_type(const Context& context, const Action& action, const ClassifiedAction&) {
+Replacement change_type(const Context& context, const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = context.schema.column(action.object, action.part);
   const auto type = type_of(context.statement, action.position);
   if (!type) return context.not_taken_apart();
   const std::string value = using_of(context.statement, action).value_or(sql_name(action.part));
-  const Result<Stage> stage = stage_of_swap(context, action);
+  const bool is_unused =
+      is_pre(classified) && !context.answer && context.options.unreleased.distance_to(action.object, action.part) > 0;
+  const Result<Stage> stage = is_unused ? Stage::kPreDeploy : stage_of_swap(context, action);
   const bool late = stage.value_or(Stage::kPostDeploy) == Stage::kPostDeploy;
   const std::string copy = made_name({action.part, "syzygy_new"});
   const auto followers = SYZYGY_TRY(followers_of(context, action, copy, late));

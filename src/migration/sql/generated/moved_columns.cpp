@@ -1,8 +1,10 @@
 #include "migration/sql/generated/moved_columns.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "migration/sql/analysis.h"
 #include "migration/sql/clause_text.h"
@@ -30,6 +32,8 @@ bool invalidates_move(const Action& action, const MovedColumn& moved) {
 
 class MoveReader {
  public:
+  explicit MoveReader(std::vector<Reverse> recorded) : reverses_(std::move(recorded)) {}
+
   void read(const Statement& statement) {
     if (const auto backfill = read_backfill(statement.text)) {
       const std::string update = "UPDATE " + backfill->table + " SET " + backfill->set;
@@ -38,7 +42,8 @@ class MoveReader {
     } else if (const auto validation = read_validation(statement.text)) {
       verify(*validation);
     } else {
-      if (is_split_block(statement.text)) note_reverses(statement.text);
+      if (!is_recorded_ && is_split_block(statement.text))
+        std::ranges::move(reverses_in_block(statement.text), std::back_inserter(reverses_));
       if (!verified_.empty()) invalidate(statement.text);
     }
   }
@@ -46,13 +51,6 @@ class MoveReader {
   std::vector<MovedColumn> verified() && { return std::move(verified_); }
 
  private:
-  void note_reverses(std::string_view block) {
-    const CatalogLookups lookups = lookups_of(block);
-    if (lookups.relations.empty()) return;
-    for (auto& [column, value] : reverses_in_block(block))
-      reverses_.push_back({lookups.relations.front(), column, "", "", std::move(value)});
-  }
-
   void invalidate(std::string_view statement) {
     const Analysis analysis = analyze_statement(Dialect::kPostgres, statement);
     for (const Action& action : analysis.actions)
@@ -66,8 +64,8 @@ class MoveReader {
       const auto copied = copied_column(assignment.value);
       for (const std::string& name : references_in(assignment.value).names) {
         MovedColumn& moved = filled_.emplace_back(MovedColumn{table, name, assignment.column, assignment.value});
-        for (const MovedColumn& one : reverses_) {
-          if (one.table.name == table.name && one.from == name) moved.reverse = one.reverse;
+        for (const Reverse& one : reverses_) {
+          if (one.table == table.name && one.column == name) moved.reverse = one.value;
         }
         moved.is_cast = copied && copied->name == name;
         if (moved.is_cast) moved.casts = copied->casts;
@@ -92,31 +90,35 @@ class MoveReader {
     });
   }
 
-  std::vector<MovedColumn> reverses_;
+  std::vector<Reverse> reverses_;
+  bool is_recorded_ = !reverses_.empty();
   std::vector<MovedColumn> filled_;
   std::vector<MovedColumn> verified_;
 };
 
 }  // namespace
 
-std::vector<MovedColumn> moved_columns(std::span<const Statement> statements) {
-  MoveReader reader;
+std::vector<MovedColumn> moved_columns(std::span<const Statement> statements, std::vector<Reverse> recorded) {
+  MoveReader reader(std::move(recorded));
   for (const Statement& statement : statements) reader.read(statement);
   return std::move(reader).verified();
 }
 
 // The function has a line "syzygy_reverse.price := NEW.total / 100.0;" for each, several times.
-std::vector<std::pair<std::string, std::string>> reverses_in_block(std::string_view block) {
+std::vector<Reverse> reverses_in_block(std::string_view block) {
   constexpr std::string_view kRow = "  syzygy_reverse.";
   constexpr std::string_view kAssign = " := ";
-  std::vector<std::pair<std::string, std::string>> reverses;
+  std::vector<Reverse> reverses;
+  const std::vector<ObjectName> tables = lookups_of(block).relations;
+  if (tables.empty()) return reverses;
   for (std::size_t at = block.find(kRow); at != std::string_view::npos; at = block.find(kRow, at + 1)) {
     const std::string_view line = block.substr(at + kRow.size(), block.find(";\n", at) - at - kRow.size());
     const std::size_t assign = line.find(kAssign);
     const auto column = assign == std::string_view::npos ? std::nullopt : copied_column(line.substr(0, assign));
-    if (!column || std::ranges::any_of(reverses, [&](const auto& one) { return one.first == column->name; })) continue;
-    reverses.emplace_back(column->name, with_columns_replaced(line.substr(assign + kAssign.size()),
-                                                              [](const std::string& name) { return sql_name(name); }));
+    if (!column || std::ranges::count(reverses, column->name, &Reverse::column) > 0) continue;
+    reverses.push_back({tables.front().name, column->name,
+                        with_columns_replaced(line.substr(assign + kAssign.size()),
+                                              [](const std::string& name) { return sql_name(name); })});
   }
   return reverses;
 }

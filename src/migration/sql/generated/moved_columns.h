@@ -5,9 +5,9 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
+#include "migration/sql/generated/reverse.h"
 #include "migration/sql/object_name.h"
 #include "migration/sql/statements.h"
 
@@ -23,10 +23,11 @@ struct MovedColumn {
   std::vector<std::string> casts = {};  // as op::ColumnType spells them
 };
 
-// The copies that these statements fill and verify, and do not invalidate afterwards.
-std::vector<MovedColumn> moved_columns(std::span<const Statement> statements);
+// The copies that these statements fill and verify, and do not invalidate afterwards. `recorded` has the reverses
+// that their steps file records.
+std::vector<MovedColumn> moved_columns(std::span<const Statement> statements, std::vector<Reverse> recorded);
 
-// The columns that the trigger function in a block of `split` copies back to, each with its value.
-std::vector<std::pair<std::string, std::string>> reverses_in_block(std::string_view block);
+// What the trigger function in a block of `split` copies back. Only for files that record no reverses.
+std::vector<Reverse> reverses_in_block(std::string_view block);
 
 }  // namespace syzygy::migration

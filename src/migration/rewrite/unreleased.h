@@ -1,0 +1,36 @@
+// unreleased.h - what a branch's earlier migrations create before the deployment, and no running code can have used.
+//
+// That excludes whatever they fill from other rows, name in a routine, or need again after the deployment. Pure;
+// PostgreSQL only.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+
+#include "migration/source/source.h"
+#include "migration/stage/stage.h"
+
+namespace syzygy::migration {
+
+struct Unreleased {
+  struct Addition {
+    std::string name;
+    std::size_t distance = 0;  // of the migration that creates it; 1 is the previous one
+  };
+
+  std::map<std::string, Addition> additions = {};  // objects, and columns of other tables, by apart_key()
+  std::set<std::string> paths = {};                // of those migrations
+
+  // Zero if it may be in use.
+  [[nodiscard]] std::size_t distance_to(const ObjectName& object, const std::string& column = {}) const;
+  // Notes what the statement renames or fills.
+  void follow(const std::string& statement, const Analysis& analysis, const Schema& before);
+};
+
+// The last `count` of the migrations are not released.
+Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages);
+
+}  // namespace syzygy::migration
