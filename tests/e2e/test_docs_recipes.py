@@ -61,7 +61,21 @@ class Recipes(ExampleTest):
             connection.execute(code_blocks(sections(page("docs/history.md"))["Reset a schema"])[0].content)
             self.assertEqual(connection.execute("SELECT nspname FROM pg_namespace WHERE nspname LIKE 'syzygy%'").fetchall(), [])
 
-    def ship(self, url, introduction, recipe):
+    def test_a_value_moves_over_three_releases(self):
+        parts = sections(page("docs/recipes.md"))
+        server = self.enterContext(closing(Postgres()))
+        # Before the copy, new code writes both places, and old code then changes only its own.
+        writes = """UPDATE users SET fax = 'new', contact = '{"fax": "new", "city": "Bern"}'; UPDATE users SET fax = 'old';
+            UPDATE orders SET user_id = 2; INSERT INTO buyers VALUES (1, 2); UPDATE orders SET user_id = 3"""
+        shell = self.ship(server.url, parts[""], parts["Move a value over several releases"], writes)
+        shell("""git add .; git commit -qm first
+            echo 'ALTER TABLE users DROP fax; ALTER TABLE orders DROP user_id;' > migrations/0005_drop.sql
+            syzygy split; syzygy migrate --local --pre-deploy; syzygy migrate --local --post-deploy""")
+        with server.connect("postgres") as connection:
+            found = connection.execute("SELECT contact, user_id FROM users, buyers").fetchall()
+        self.assertEqual(found, [({"fax": "old", "city": "Bern"}, 3)])
+
+    def ship(self, url, introduction, recipe, last_writes=""):
         here, env = self.empty_directory(DATABASE_URL=url, SYZYGY_DIR="migrations")
 
         def shell(script):
@@ -74,67 +88,12 @@ class Recipes(ExampleTest):
         self.assertTrue(table)
         with psycopg.connect(url, autocommit=True) as connection:
             self.assertEqual([outcome(connection, row.statement) for row in table], [row.during for row in table])
+            connection.execute(last_writes)
             shell("syzygy migrate --local --post-deploy")
             # Repeated inserts use another key, so that only the schema can reject them.
             repeated = [row.statement.replace("VALUES (2,", "VALUES (3,") for row in table]
             self.assertEqual([outcome(connection, statement) for statement in repeated], [row.after for row in table])
-
-
-class MoveToAnotherTable(ExampleTest):
-    """The recipe's triggers. Each situation starts from user 1, whose number is 555-0100, and is rolled back."""
-
-    BO = "INSERT INTO users (id, name) VALUES (2, 'Bo')"
-    FAX = "INSERT INTO faxes VALUES (2, 'new', 'kept')"
-    ADA = (1, "555-0100", "kept")
-    SITUATIONS = {  # the statements, and then each user's ID, number and label
-        "a user without a number": (BO, [ADA, (2, None, None)]),
-        "the user first": (f"{BO}; {FAX}", [ADA, (2, "new", "kept")]),
-        "the fax first": (f"SET CONSTRAINTS ALL DEFERRED; {FAX}; {BO}", [ADA, (2, "new", "kept")]),
-        "the user first in one statement": (f"WITH bo AS ({BO} RETURNING id) INSERT INTO faxes SELECT id, 'new', 'kept' FROM bo", [ADA, (2, "new", "kept")]),
-        "the fax first in one statement": (f"WITH fax AS ({FAX} RETURNING user_id) INSERT INTO users SELECT user_id, 'Bo' FROM fax", [ADA, (2, "new", "kept")]),
-        "old code clears the number": ("UPDATE users SET fax = NULL", [(1, None, "kept")]),
-        "new code clears the number": ("UPDATE faxes SET number = NULL", [(1, None, "kept")]),
-        "old code sets it again": ("UPDATE faxes SET number = NULL; UPDATE users SET fax = 'old'", [(1, "old", "kept")]),
-        "new code deletes the fax": ("DELETE FROM faxes", [(1, None, None)]),
-        "the user is deleted": ("DELETE FROM users", []),
-        "the user's key changes": ("UPDATE users SET id = 5", [(5, "555-0100", "kept")]),
-        "the key changes with the number": ("UPDATE users SET id = 5, fax = 'old'", [(5, "old", "kept")]),
-        "the key changes and the number is cleared": ("UPDATE users SET id = 5, fax = NULL", [(5, None, "kept")]),
-        "the fax goes to another user": (f"{BO}; UPDATE faxes SET user_id = 2", [(1, None, None), (2, "555-0100", "kept")]),
-        "new code saves both rows in one statement": (
-            "WITH ada AS (UPDATE users SET id = id RETURNING id) UPDATE faxes SET number = 'new' FROM ada",
-            [(1, "new", "kept")],
-        ),
-    }  # fmt: skip
-
-    def setUp(self):
-        parts = sections(page("docs/recipes.md"))
-        self.triggers, self.backfill, self.drop = (block.content for block in code_blocks(parts["Move a column to another table"]))
-        server = self.enterContext(closing(Postgres()))
-        self.connection = self.enterContext(server.connect("postgres"))
-        self.connection.execute(code_blocks(parts[""])[0].content)
-        self.connection.execute(self.triggers)
-        # As a real table would have further columns, and Django's foreign keys are deferred.
-        self.connection.execute("ALTER TABLE faxes ADD COLUMN label text, ALTER CONSTRAINT faxes_user_id_fkey DEFERRABLE")
-
-    def assert_both_releases_read(self, expected):
-        old = "SELECT id, fax FROM users ORDER BY id"
-        new = "SELECT id, number, label FROM users FULL JOIN faxes ON user_id = id ORDER BY id"
-        self.assertEqual(self.connection.execute(old).fetchall(), [row[:2] for row in expected])
-        self.assertEqual(self.connection.execute(new).fetchall(), expected)
-
-    def test_each_release_reads_the_last_write(self):
-        self.connection.execute(self.backfill)
-        self.connection.execute("UPDATE faxes SET label = 'kept'")
-        for title, (statements, expected) in self.SITUATIONS.items():
-            with self.subTest(title), self.connection.transaction(force_rollback=True):
-                self.connection.execute(statements)
-                self.assert_both_releases_read(expected)
-
-    def test_a_key_that_moves_behind_the_backfill_is_copied(self):
-        self.connection.execute("UPDATE users SET id = 0")
-        self.connection.execute(self.drop)
-        self.assertEqual(self.connection.execute("SELECT user_id, number FROM faxes").fetchall(), [(0, "555-0100")])
+        return shell
 
 
 if __name__ == "__main__":

@@ -20,9 +20,11 @@
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/conditions.h"
+#include "migration/sql/existence_tests.h"
 #include "migration/sql/lexer.h"
 #include "migration/sql/row_writes.h"
 #include "migration/sql/statements.h"
+#include "migration/sql/table_copy.h"
 #include "migration/stage/stage.h"
 #include "migration/stage/transaction.h"
 #include "target.h"
@@ -190,6 +192,12 @@ SYZYGY_FUZZ_TARGET(meaning) {
     require(migration::offset_of(dialect, text, action) <= text.size(), "an action stands in its statement", text);
     (void)migration::describe(action.object);
   }
+  for (const auto& group : migration::read_guarded_block(text).value_or(std::vector<migration::GuardedStatements>{})) {
+    require(!group.statements.empty() && (group.ignores_duplicate || !group.tests.empty()),
+            "a guard has a condition and a statement", text);
+  }
+  if (const auto copy = migration::read_table_copy(text))
+    require(!copy->source.name.empty(), "a copy has a source", text);
   require(migration::analyze_statement(dialect, text) == meaning, "a statement means the same when it is read again",
           text);
 }

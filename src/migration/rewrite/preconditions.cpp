@@ -332,7 +332,7 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
 }
 
 std::optional<LayoutChange> layout_change(const Preconditions& preconditions) {
-  if (preconditions.recipe == Recipe::kDefault) return std::nullopt;
+  if (preconditions.recipe == Recipe::kDefault || preconditions.recipe == Recipe::kExport) return std::nullopt;
   return LayoutChange{preconditions.table.name, preconditions.recipe == Recipe::kConvert};
 }
 

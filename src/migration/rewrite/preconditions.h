@@ -22,6 +22,7 @@ struct Preconditions {
     kDerive,   // a new column is computed from others
     kRename,
     kConvert,
+    kExport,  // to another table
   };
 
   Recipe recipe = Recipe::kDefault;
@@ -35,7 +36,7 @@ struct Preconditions {
   bool moves_sequence = false;
   std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
   std::string helper = {};                        // the column that the bridge adds; for a rename, the new name
-  std::vector<std::string> synchronized = {};     // of kDerive: both sides, if the bridge copies in both directions
+  std::vector<std::string> synchronized = {};     // both sides, if the bridge copies in both directions
 };
 
 // What the guard lets pass.

@@ -50,7 +50,8 @@ Replacement keep_conditional(const Context& context, const Action& action) {
 }
 
 Replacement run_recipe(const Context& context, const Action& action, const ClassifiedAction& classified) {
-  if (classified.use != Use::kInUse && !context.drops_what_was_added_apart(action)) return std::nullopt;
+  const bool copies_rows = action.is<op::Insert>() && reads_rows(action);  // of a table that may be in use
+  if (classified.use != Use::kInUse && !copies_rows && !context.drops_what_was_added_apart(action)) return std::nullopt;
   const bool tolerates_absence = action.is<op::DropColumn, op::Drop>();
   if (context.table_clause.if_exists && !tolerates_absence && !context.schema.exists(action.object))
     return keep_conditional(context, action);

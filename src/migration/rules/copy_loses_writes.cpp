@@ -1,8 +1,18 @@
 #include "migration/rules/lost_writes.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/table_move.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
+
+std::optional<Fix> way_to_move(const Subject& subject) {
+  if (subject.dialect != Dialect::kPostgres || origin_of(subject.dialect, subject.script.text) != FileOrigin::kAuthor)
+    return std::nullopt;
+  const auto move = table_move_at(subject.statements, subject.analyses, subject.index, subject.schema);
+  if (!move) return std::nullopt;
+  return *move ? split_fix("") : move->error();
+}
 
 void check_copy_loses_writes(const Action& copy, const Subject& subject, Report& report) {
   if (copy.object.kind != ObjectKind::kTable || !copy.is<op::Insert, op::Update, op::CreateTable>()) return;
@@ -16,7 +26,8 @@ void check_copy_loses_writes(const Action& copy, const Subject& subject, Report&
                            " before the deployment",
                 .assumed = !is_new || source.may_be_forwarded(),
                 .completion = [source](const LaterDrops& later) { return loss_of_old_writes(source, later); },
-                .needs_stage = !is_new || copy.is<op::Update>() || copy.temporary});
+                .needs_stage = !is_new || copy.is<op::Update>() || copy.temporary,
+                .instead = way_to_move(subject)});
   }
 }
 
@@ -41,7 +52,13 @@ const Rule kCopyLosesWrites{
     .why =
         "What old code writes after the copy reaches only the source, and is dropped with it. A second copy does not "
         "help, because it cannot tell which release wrote a value last.",
-    .safe = "Let triggers copy in both directions until the drop, as syzygy explain dropped-data shows.",
+    .safe = R"sql(-- For a new table with a unique foreign key, write the copy and the drop in one migration,
+-- and run syzygy split, whose triggers copy in both directions until the drop.
+-- Any other move, as into a JSON key or a link table, takes three releases:
+--   1. The code writes both places, and reads the old one. A post_deploy migration copies the rows.
+--   2. The code writes both places, and reads the new one.
+--   3. The code uses only the new place, and a migration drops the old column.
+-- "Move a value over several releases" in docs/recipes.md has the statements.)sql",
     .fires = {{.sql = kCopyOfNames,
                .then = "ALTER TABLE customers DROP COLUMN name CASCADE",
                .seen = "WITH w AS (UPDATE customers SET name = 'other' WHERE id = 1 RETURNING name) "

@@ -63,7 +63,7 @@ const Rule kDroppedData{
 --   ALTER TABLE orders ADD COLUMN remark text;
 --   UPDATE orders SET remark = trim(note);
 --   ALTER TABLE orders DROP COLUMN note;
--- To move it to another table, follow "Move a column to another table" in docs/recipes.md.
+-- To move it to another table, see: syzygy explain copy-loses-writes
 -- To discard it, say so. If the statement drops several objects, name each in the reason:
 -- syzygy:ignore dropped-data because nothing has used the note since May
 ALTER TABLE orders DROP COLUMN note;)sql",

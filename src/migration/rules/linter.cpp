@@ -515,6 +515,7 @@ class File {
     finding.holds_after = std::move(entry.holds_after);
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
+    finding.instead = std::move(entry.instead);
     std::size_t offset =
         action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     // The ignore comment that answers it must go above split's block, whose start may be far away.

@@ -19,6 +19,7 @@
 #include "base/plan.h"
 #include "migration/effects/effects.h"
 #include "migration/rules/consequence.h"
+#include "migration/rules/diagnostic.h"
 #include "migration/schema/schema.h"
 #include "migration/source/orm.h"
 #include "migration/source/source.h"
@@ -186,8 +187,9 @@ class Report {
     std::function<bool(const Schema&)> holds_after = {};
     // The rest of the message, from what the release goes on to drop. An empty result withdraws the finding.
     std::function<std::string(const LaterDrops&)> completion = {};
-    bool needs_stage = false;  // not in a migration whose stage is unknown, which `split` will rearrange
-    ObjectName about = {};     // for a summary of several findings
+    bool needs_stage = false;         // not in a migration whose stage is unknown, which `split` will rearrange
+    ObjectName about = {};            // for a summary of several findings
+    std::optional<Fix> instead = {};  // replaces Ruling::instead; of kind kSplit if split has a recipe
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

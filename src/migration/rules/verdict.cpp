@@ -79,6 +79,7 @@ std::optional<StepSource> source_of(const std::optional<AuthorsStatement>& origi
 std::optional<Fix> alternative_to(const Finding& finding, bool is_in_step) {
   const Rule& rule = *finding.rule;
   const Ruling& ruling = rule.ruling;
+  if (finding.instead) return finding.instead;
   if (!ruling.instead.empty()) return (ruling.changes_model ? model_fix : edit_fix)(std::string(ruling.instead), "");
   // The safe form of a finding in a step ends with the advice to split again.
   const std::string safe =
@@ -112,6 +113,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   const bool is_generated = origin_of(options.dialect, judged.migration->up.text) != FileOrigin::kAuthor;
   objection.split_has_recipe =
       ruling.split_flags && (ruling.instead.empty() || (options.dialect == Dialect::kPostgres && !is_generated));
+  if (finding.instead) objection.split_has_recipe = finding.instead->kind == Fix::Kind::kSplit;
   objection.staged_by_author = judged.waiver == Waiver::kAuthorsStage;
   objection.answered_by_stage = is_answered_by_stage(finding);
   objection.stops_split = !ruling.only_check_stops && (rule.consequence == Consequence::kFailsRelease ||

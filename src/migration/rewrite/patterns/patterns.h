@@ -7,8 +7,9 @@
 
 namespace syzygy::migration {
 
-extern const Pattern kNoOps, kGuardedBlocks, kConditionalColumns, kConditionalTables, kAbsentDrops, kRenamedIndexes,
-    kPostponedRenames, kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
+extern const Pattern kNoOps, kGuardedBlocks, kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions,
+    kRenamedIndexes, kPostponedRenames, kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers,
+    kReplacedIndexes;
 
 inline constexpr std::array kPatterns = {
     &kNoOps,               // a column's type, default or nullability, restated
@@ -16,6 +17,7 @@ inline constexpr std::array kPatterns = {
     &kConditionalColumns,  // ADD COLUMN IF NOT EXISTS
     &kConditionalTables,   // CREATE TABLE IF NOT EXISTS
     &kAbsentDrops,         // DROP IF EXISTS of what no migration has made
+    &kLateDefinitions,     // of a table into which columns move
     &kRenamedIndexes,      // recreated around a column's rename, which must not have moved yet
     &kPostponedRenames,    // behind the statements that use the new name
     &kKeptKeys,            // recreated around a type change

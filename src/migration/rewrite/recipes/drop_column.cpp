@@ -98,7 +98,9 @@ Replacement drop_column(const Context& context, const Action& action, const Clas
   auto drop = context.as_written(Stage::kPostDeploy, action);
   if (!drop) return context.not_taken_apart();
   Pieces pieces;
-  const auto given = context.given_default(action);
+  // The triggers of a move to another table would take a default for a value.
+  const bool is_exported = context.memory.exported.contains(apart_key(action.object, action.part));
+  const auto given = is_exported ? "NULL" : context.given_default(action);
   if (!given && column != nullptr && context.options.orm == Orm::kPrisma && !is_copied_back(context, action)) {
     return ask_for_default(
         context, action,

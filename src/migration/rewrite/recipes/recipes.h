@@ -8,7 +8,8 @@
 namespace syzygy::migration::recipes {
 
 extern const Recipe kAddColumn, kDropColumn, kSetDefault, kDropDefault, kSetNotNull, kAddKey, kAddConstraint,
-    kCreateIndex, kDropIndex, kChangeTypeInPlace, kChangeType, kRenameTable, kRenameColumn, kCleanRows, kFillColumns;
+    kCreateIndex, kDropIndex, kChangeTypeInPlace, kChangeType, kRenameTable, kRenameColumn, kCleanRows, kFillColumns,
+    kMoveToTable;
 
 inline constexpr std::array kPostgresRecipes = {
     &kAddColumn,          // with a default, NOT NULL or constraints
@@ -26,6 +27,7 @@ inline constexpr std::array kPostgresRecipes = {
     &kRenameColumn,       // through a copy
     &kCleanRows,          // an UPDATE or DELETE of what old code has written
     &kFillColumns,        // any other UPDATE
+    &kMoveToTable,        // an INSERT that copies columns which are dropped
 };
 
 extern const Recipe kSqliteAddColumn, kSqliteDropColumn, kSqliteRename, kSqliteUniqueIndex;

@@ -9,6 +9,7 @@
 #include "migration/rules/drops/declarations.h"
 #include "migration/rules/drops/doubts.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/table_move.h"
 #include "migration/source/steps.h"
 #include "migration/sql/deduplication.h"
 #include "migration/sql/split_output.h"
@@ -105,6 +106,9 @@ class Wording {
     const Flow& copy = *doubt_.copies.front();
     const Run& run = trace_.runs[copy.site.run];
     const Holder& target = holder(copy.target);
+    if (drop_.action.is<op::DropColumn>() && copy.kind == RowWrite::Kind::kUpdate && !copy.by_trigger &&
+        !trace_.is_new(copy.target))
+      question.instead = move_over_releases("a JSON key or an existing column");
     const bool fills_new_column = dialect_ == Dialect::kPostgres && copy.kind == RowWrite::Kind::kUpdate &&
                                   target.table == holder(drop_.holder).table && trace_.is_new(copy.target);
     const auto is_of_row = [&](HolderId id) {

@@ -88,8 +88,21 @@ HolderId Flows::add(const RowWrite& write, const RowWrites& code, HolderId table
     flow.is_uncertain = !code.shared.relations.empty();
   }
   add(flow);
+  if (of_split && write.is_touch) fill_through_triggers(table, site);
   if (!skips_triggers_) fire(write, flow);
   return flow.target;
+}
+
+// The backfill of a move to another table only touches the rows, and split's own trigger copies each of them.
+void Flows::fill_through_triggers(HolderId table, const Site& site) {
+  for (const auto& [name, live] : live_[table]) {
+    if (!live.of_split) continue;
+    for (Flow flow : trace_.triggers[table][live.index].flows) {
+      flow.site = site;
+      flow.is_uncertain = false;
+      if (trace_.holders[flow.target].table != table) add(std::move(flow));
+    }
+  }
 }
 
 // What a trigger writes can fire others.

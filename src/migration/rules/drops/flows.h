@@ -53,6 +53,7 @@ class Flows {
   std::vector<Flow> flows_of(const CodeDefinition& trigger, HolderId table, const Site& site, bool of_split);
   void start(HolderId table, const std::string& name, Trigger trigger, bool of_split);
   void end(HolderId table, const std::string& name, const Site& site);
+  void fill_through_triggers(HolderId table, const Site& site);
   void fire(const RowWrite& write, const Flow& cause);
 
   Dialect dialect_;
