@@ -204,6 +204,7 @@ check_split() {
   prepare_programs long
   in_venv -m tests.e2e.split_oracle --cases "$cases" --seed "$SYZYGY_SEED" --jobs "$jobs"
   in_venv -m tests.e2e.split_oracle.moves --cases $((cases / 5)) --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.split_oracle.patterns --cases $((cases / 5)) --seed "$SYZYGY_SEED"
 }
 
 # build_pgbouncer DIRECTORY: builds the source package of Debian 13 there, once.
