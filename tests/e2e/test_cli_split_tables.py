@@ -116,6 +116,7 @@ class MoveToAnotherTable(StepsTest):
             ("ALTER TABLE users ENABLE ROW LEVEL SECURITY", "row-level security"),
             ("GRANT SELECT ON users TO pg_monitor", "pg_monitor has SELECT on only one"),
             ("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO pg_monitor", "pg_monitor has SELECT on only one"),
+            ("GRANT DELETE ON users TO PUBLIC; ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO PUBLIC", "PUBLIC needs SELECT"),
             ("GRANT UPDATE (fax) ON users TO pg_monitor", "privileges of its own"),
             ("ALTER TABLE users ALTER fax SET DEFAULT ''", "has a default"),
         ):

@@ -13,17 +13,17 @@ namespace {
 
 constexpr std::string_view kTableGuard =
     R"(  WITH side AS (SELECT * FROM pg_class WHERE oid IN ({parent_name}::regclass, {child_name}::regclass)),
-    acl AS (SELECT DISTINCT oid, grantee, privilege_type FROM side, aclexplode(coalesce(relacl, acldefault('r', relowner)))
-      WHERE privilege_type IN ('SELECT', 'INSERT', 'UPDATE'))
+    acl AS (SELECT DISTINCT oid, grantee, privilege_type, coalesce('role ' || nullif(grantee, 0)::regrole, 'PUBLIC') AS holder
+      FROM side, aclexplode(coalesce(relacl, acldefault('r', relowner))) WHERE privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE'))
   SELECT reason INTO problem FROM (
     SELECT format('table %s has row-level security or partitions', oid::regclass) FROM side WHERE relrowsecurity OR relkind <> 'r'
-    UNION ALL SELECT format('role %s has %s on only one of the two tables', grantee::regrole, privilege_type)
-      FROM acl GROUP BY grantee, privilege_type HAVING count(*) = 1
-    UNION ALL SELECT format('role %s needs SELECT, INSERT and UPDATE on both tables', grantee::regrole)
-      FROM acl GROUP BY grantee HAVING bool_or(privilege_type <> 'SELECT') AND count(*) < 6
+    UNION ALL SELECT format('%s has %s on only one of the two tables', holder, privilege_type)
+      FROM acl GROUP BY holder, privilege_type HAVING count(*) = 1
+    UNION ALL SELECT format('%s needs SELECT, INSERT and UPDATE on both tables', holder)
+      FROM acl GROUP BY holder HAVING bool_or(privilege_type <> 'SELECT') AND count(*) FILTER (WHERE privilege_type <> 'DELETE') < 6
     UNION ALL SELECT format('column %I has privileges of its own', attname) FROM pg_attribute JOIN side ON attrelid = oid
       WHERE attacl IS NOT NULL AND NOT attisdropped
-    UNION ALL SELECT format('role %s needs USAGE on sequence %s', grantee::regrole, seqrelid::regclass)
+    UNION ALL SELECT format('%s needs USAGE on sequence %s', holder, seqrelid::regclass)
       FROM acl, pg_attrdef AS def JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = def.oid JOIN pg_sequence ON seqrelid = refobjid
       WHERE adrelid = {child_name}::regclass AND privilege_type = 'INSERT' AND NOT has_sequence_privilege(grantee, seqrelid, 'USAGE, UPDATE')
     UNION ALL SELECT format('column %I has a default, or another type than its copy', p.attname)
