@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/join.h"
-#include "migration/schema/types.h"
+#include "migration/rules/messages.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/table_copy.h"
 
