@@ -125,7 +125,7 @@ class FillWithoutTriggers(OrdinaryTest):
 
     def test_the_refusal_shows_how_to_skip_them(self):
         project = self.started(base=TOUCHED)
-        (project.root / SOURCE).write_text(self.ADD + self.COMPUTE.replace(";", " WHERE price > 0;"))  # the backfill fires them for more rows
+        (project.root / SOURCE).write_text(self.ADD + self.COMPUTE.replace(";", " WHERE price > 0;"))
         self.ends(65, project.run("split", SOURCE), self.DISABLE.strip(), self.ENABLE.strip())
 
     def test_only_the_backfill_skips_them(self):
