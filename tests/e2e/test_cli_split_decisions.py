@@ -47,6 +47,12 @@ class ObjectsOfTheBranch(StepsTest):
             with self.subTest(reach):
                 self.ends(65, self.branch(NOTES + reach, "ALTER TABLE notes RENAME TO memos;").run("split"), "must use a view")
 
+    def test_a_table_that_may_have_existed_is_in_use(self):
+        adopted = NOTES.replace("TABLE", "TABLE IF NOT EXISTS")
+        for loss in ("DROP TABLE notes; CREATE TABLE notes (memo text);", "DELETE FROM notes;"):
+            with self.subTest(loss):
+                self.ends(65, self.branch(adopted, loss).run("split"))
+
     def test_the_steps_are_stale_once_the_first_file_has_shipped_alone(self):
         project = self.branch(NOTES, "ALTER TABLE notes RENAME body TO memo;")
         self.ends(0, project.run("split"))

@@ -22,14 +22,8 @@ bool creates_unused(const Action& action, const Schema& before, const Unreleased
   if (action.object.name.empty() || was_known(before, action.object)) return false;
   if (action.is<op::CreateIndex>()) return unreleased.distance_to(action.on) > 0;
   // With a condition, it may have found an object that no migration describes, and that is in use.
-  const bool is_conditional = action.if_exists || replaces(action);
-  return action.is<op::CreateTable, op::View, op::CreateRoutine, op::CreateEnum>() &&
-         !(is_conditional && before.may_exist(action.object));
-}
-
-bool adds_unused_column(const Action& action, const Schema& before) {
-  return action.is<op::AddColumn>() && before.column(action.object, action.part) == nullptr &&
-         (!action.if_exists || before.table(action.object) != nullptr);
+  if (action.if_exists || (replaces(action) && before.may_exist(action.object))) return false;
+  return action.is<op::CreateTable, op::View, op::CreateRoutine, op::CreateEnum>();
 }
 
 void forget_named_in(const std::string& sql, Unreleased& unreleased, const std::string& except = {}) {
@@ -93,7 +87,7 @@ Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count
       for (const Action& action : analyses[i].actions) {
         if (creates_unused(action, schema, found))
           found.additions[apart_key(action.object, "")] = {action.object.name, distance};
-        if (adds_unused_column(action, schema))
+        if (action.is<op::AddColumn>() && !action.if_exists)
           found.additions[apart_key(action.object, action.part)] = {action.part, distance};
       }
       found.follow((*statements)[i].text, analyses[i], schema);
