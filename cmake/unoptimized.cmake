@@ -1,5 +1,5 @@
 # Shortens the builds that are made for testing. The folders in SYZYGY_UNOPTIMIZED are compiled at -O0 with precompiled system headers, which takes
-# less than half the time of -O1. Most tests wait for PostgreSQL or Python and run no slower. Clang only; included after all targets are defined.
+# less than half the time of -O1. Most tests wait for PostgreSQL or Python and run no slower. Included after all targets are defined.
 set(SYZYGY_UNOPTIMIZED "" CACHE STRING "Top-level folders to compile at -O0 with precompiled headers; set by the presets")
 if(NOT SYZYGY_UNOPTIMIZED)
   return()
@@ -16,6 +16,10 @@ if(NOT BUILD_TESTING OR CMAKE_CXX_FLAGS_DEBUG MATCHES "-O0")
 endif()
 # Clang rejects a precompiled header that was built with another optimisation, relocation or threading option.
 set(unoptimized -O0 -fPIC -pthread)
+set(expand_includes -frewrite-includes)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(expand_includes -fdirectives-only)
+endif()
 
 # precompile(NAME HEADERS header... LINK library...): defines precompiled_NAME, which is built when a target reuses its header.
 function(precompile name)
@@ -28,7 +32,7 @@ function(precompile name)
   file(CONFIGURE OUTPUT ${source}.cpp CONTENT "")
   add_library(${target} OBJECT EXCLUDE_FROM_ALL ${source}.cpp)
   target_link_libraries(${target} PRIVATE ${ARG_LINK})
-  target_compile_options(${target} PRIVATE ${unoptimized} "SHELL:-Xclang -fno-pch-timestamp")
+  target_compile_options(${target} PRIVATE ${unoptimized} "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
   target_precompile_headers(${target} PRIVATE ${source}.h)
 
   # The precompiled header contains this tree's path, so it is not cached, and ccache identifies it by a checksum of the headers instead.
@@ -37,7 +41,7 @@ function(precompile name)
   set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx)
   file(GLOB installed_packages /var/lib/dpkg/status)
   add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${source}.h ${installed_packages} VERBATIM
-    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E -frewrite-includes -x c++ - < ${source}.h | sha256sum > ${source}.sum
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E ${expand_includes} -x c++ - < ${source}.h | sha256sum > ${source}.sum
     COMMAND ${CMAKE_COMMAND} -E copy_if_different ${source}.sum ${header}.pch.sum)
   target_sources(${target} PRIVATE ${header}.pch.sum)
   set_source_files_properties(${header}.cxx PROPERTIES OBJECT_DEPENDS ${header}.pch.sum)
@@ -55,7 +59,7 @@ endif()
 
 # Our most widely used headers. They are not part of the checksum, and an edit to one recompiles everything, so this suits only a tree that is built
 # once and without ccache.
-option(SYZYGY_PRECOMPILE_OWN_HEADERS "Also precompile the project's headers; set by the quick preset" OFF)
+option(SYZYGY_PRECOMPILE_OWN_HEADERS "Also precompile the project's headers; set by the presets without ccache" OFF)
 if(SYZYGY_PRECOMPILE_OWN_HEADERS)
   set(own <base/activity.h> <db/connection.h> <migration/plan/plan.h> <migration/rules/rule.h> <round/round.h> <store/store.h>)
   foreach(target IN ITEMS precompiled_common precompiled_grpc)

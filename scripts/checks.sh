@@ -155,8 +155,8 @@ check_upgrade() {
 check_no_skips() {
   install_test_packages
   build_released_client
-  build long test_programs
-  run_tests long --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}"
+  build "$(preset_for long)" test_programs
+  run_tests "$(preset_for long)" --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}"
 }
 
 check_claims() {
@@ -173,8 +173,8 @@ check_verify() {
 # Builds every target, so that the benchmarks keep compiling.
 check_long() {
   install_test_packages
-  build long
-  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests long --label-regex '^(long|planted)$' "${test_subset[@]}"
+  build "$(preset_for long)"
+  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests "$(preset_for long)" --label-regex '^(long|planted)$' "${test_subset[@]}"
 }
 
 check_kill() { command_kill_loop --seed "$SYZYGY_SEED" ${sample:+--rounds 12}; }
@@ -302,35 +302,37 @@ check_compare() { command_compare; }
 
 check_fuzz() {
   install_packages build run unit check
-  build asan fuzzers
+  build "$(preset_for asan)" fuzzers
   # shellcheck disable=SC2086
-  SYZYGY_FUZZ_SECONDS=${SYZYGY_FUZZ_SECONDS:-$(size 8 1)} python3 tests/fuzz/run.py build/asan ${SYZYGY_FUZZ_TARGETS:-}
+  SYZYGY_FUZZ_SECONDS=${SYZYGY_FUZZ_SECONDS:-$(size 8 1)} python3 tests/fuzz/run.py "build/$(preset_for asan)" ${SYZYGY_FUZZ_TARGETS:-}
+}
+
+# test_variant PRESET LABELS: builds that tree, and runs the tests that have none of these labels. A sample has only the core tests.
+test_variant() {
+  install_test_packages check
+  build "$(preset_for "$1")" ${sample:+core_test_programs}
+  run_tests "$(preset_for "$1")" --label-exclude "^($slow_labels|cpu-bound|$2)\$" ${sample:+--label-regex '^core$'}
 }
 
 # run_sanitized PRESET [LABEL]: LABEL marks further tests to leave out.
 run_sanitized() {
-  install_test_packages check
-  build "$1"
   SYZYGY_TEST_MEMORY=4 ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \
     LSAN_OPTIONS="suppressions=$PWD/tests/lsan.supp:print_suppressions=0" \
     TSAN_OPTIONS="suppressions=$PWD/tests/tsan.supp:ignore_noninstrumented_modules=1:halt_on_error=1" \
-    run_tests "$1" --label-exclude "^($slow_labels|browser|django|cpu-bound|no-sanitizer${2:+|$2})\$" "${test_subset[@]}"
+    test_variant "$1" "browser|django|no-sanitizer${2:+|$2}"
 }
 
 check_asan() {
   SYZYGY_TEST_SLOWNESS=2 run_sanitized asan
+  [ -z "$sample" ] || return 0
   # Fifty worlds of the simulation, instead of the thousands for which a sanitizer would need ten minutes.
-  seq "$SYZYGY_SEED" $((SYZYGY_SEED + $(size 49 4))) |
+  seq "$SYZYGY_SEED" $((SYZYGY_SEED + 49)) |
     xargs -P "$jobs" -n 1 sh -c 'output=$(build/asan/tests/sim/sim --seed "$0" 2>&1) || { printf "%s\n" "$output"; exit 1; }'
 }
 
 check_tsan() { SYZYGY_TEST_SLOWNESS=5 run_sanitized tsan no-tsan; }
 
-check_gcc() {
-  install_test_packages check
-  build gcc
-  run_tests gcc --label-exclude "^($slow_labels|servers?|python|cpu-bound)\$" "${test_subset[@]}"
-}
+check_gcc() { test_variant gcc 'servers?|python'; }
 
 check_consumer() {
   install_packages build consumer

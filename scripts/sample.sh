@@ -10,6 +10,9 @@ records=build/sample
 # size FULL SMALL: prints the one that applies to this run.
 size() { if [ -z "$sample" ]; then echo "$1"; else echo "$2"; fi; }
 
+# preset_for PRESET: prints that preset, or in a sample its variant that is quicker to compile.
+preset_for() { size "$1" "$1-sample"; }
+
 # Prints the commit, followed by a checksum of the uncommitted changes if there are any. Prints `unknown` outside a git checkout.
 current_sources() {
   local commit changes

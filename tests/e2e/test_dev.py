@@ -18,6 +18,7 @@ PRESETS = """{"version": 6, "configurePresets": [
   {"name": "dev", "generator": "Ninja", "binaryDir": "${sourceDir}/build/${presetName}", "cacheVariables": {"SYZYGY_SANITIZE": ""}},
   {"name": "quick", "inherits": "dev", "cacheVariables": {"BUILD_TESTING": "OFF"}},
   {"name": "asan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "address,undefined"}},
+  {"name": "asan-sample", "inherits": "asan"},
   {"name": "tsan", "inherits": "dev", "cacheVariables": {"SYZYGY_SANITIZE": "thread"}}]}
 """
 # Every step appends its name to the file `events`. The test NAME fails once if the file fail-NAME exists.
@@ -231,6 +232,12 @@ class SampleTest(ChecksProject):
             self.sample("drops", SYZYGY_TEST_POSTGRES="/opt/bin", **variables)
             self.assertEqual(self.events()[-1], f"install --releases {releases} --seed 1")
         self.assertFalse((self.root / "build/long").exists())
+
+    def test_a_sanitizer_runs_the_core_tests_in_a_tree_of_its_own(self) -> None:
+        self.write("CMakeLists.txt", PROJECT.replace(";no-sanitizer", ""))
+        self.sample("asan")
+        self.assertEqual(set(self.events()), {"core_test_programs", "install core", "parser", "e2e_gate"})
+        self.assertFalse((self.root / "build/asan").exists())
 
     def test_the_seed_chooses_a_part_of_a_suite(self) -> None:
         for seed, test in (("1", "e2e_capture"), ("2", "e2e_gate"), ("5", "parser")):
