@@ -89,4 +89,6 @@ foreach(target IN LISTS targets)
   endif()
   target_compile_options(${target} PRIVATE ${unoptimized})
   target_precompile_headers(${target} REUSE_FROM precompiled_${header})
+  # g++ rejects a precompiled header unless the macros of its libraries are defined, even in a target that does not link them.
+  target_compile_definitions(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:$<TARGET_PROPERTY:precompiled_${header},COMPILE_DEFINITIONS>>)
 endforeach()
