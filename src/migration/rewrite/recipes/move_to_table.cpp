@@ -42,8 +42,8 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
                                     .table_sql = context.name_of_table(move.parent),
                                     .column = moved.front(),
                                     .synchronized = moved};
-  const std::string guard =
-      SYZYGY_TRY(guard_for(context, preconditions, "moves " + columns, {move_over_releases("another table then")}));
+  const std::string guard = SYZYGY_TRY(
+      guard_for(context, preconditions, "moves " + columns, {move_over_releases("another table, in this case,")}));
   const auto function = [&](std::string_view way) {
     return context.name_beside(copy, made_name({"syzygy", way, move.child.name}));
   };
