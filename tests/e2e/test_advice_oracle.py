@@ -32,6 +32,10 @@ class AdviceTest(unittest.TestCase):
         self.assertEqual(faults, [], REPLAY)
         self.assertGreater(counts["followed"], counts["migrations"])
 
+    def test_a_marker_announces_the_question_that_it_does_not_answer(self):
+        faults, _ = follow_advice([SUBJECTS["unverified-swap/1"]], applies=False)
+        self.assertEqual(faults, [], REPLAY)
+
 
 class FaultyAdviceTest(unittest.TestCase):
     """The oracle can fail."""

@@ -131,11 +131,12 @@ std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<M
 }
 
 void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
-                          const SplitOptions& options) {
+                          const SplitOptions& options, const ProjectVerdict& project) {
   if (std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) == 0) return;
   if (!original.up.stage) {
-    MarkerAdvice markers = markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
-                                       {.dialect = options.dialect, .stages = options.stages});
+    MarkerAdvice markers =
+        markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
+                    {.dialect = options.dialect, .stages = options.stages, .severities = project.severities});
     for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
     diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
   }

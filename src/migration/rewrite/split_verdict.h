@@ -34,7 +34,7 @@ std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<M
 
 // Replaces unsplit_fix() with the markers that would break no release.
 void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
-                          const SplitOptions& options);
+                          const SplitOptions& options, const ProjectVerdict& project);
 
 // `directory` holds the migrations as they would be after the split, and `files` the paths of those that `original`
 // has become: its own path alone if it is unchanged. `sources` are those of the SplitResult.

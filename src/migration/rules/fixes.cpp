@@ -46,8 +46,15 @@ std::optional<Fix> project_setting(const Objection& objection) {
              std::string(objection.rule) + " = \"off\""};
 }
 
+// Whether `check` asks it although the file has a marker.
+bool is_later_question(const Objection& objection) {
+  return !objection.answered_by_stage && !objection.stops_split && !objection.question.empty();
+}
+
 // Whether the objection rules out the stage in which it arises.
-bool breaks_release(const Objection& objection) { return !objection.answered_by_stage; }
+bool breaks_release(const Objection& objection) {
+  return !objection.answered_by_stage && !is_later_question(objection);
+}
 
 std::string with_stage(Stage stage, const Objection& objection) {
   return "With " + std::string(to_string(stage)) + ", line " + std::to_string(objection.shown_place().line) + ": ";
@@ -57,7 +64,7 @@ void add_marker_questions(Stage stage, const std::vector<Objection>& objections,
   std::set<std::string> asked;
   for (const Objection& one : objections) {
     if (asked.insert(one.question).second && asked.size() <= kMarkerQuestionsMax)
-      notes.push_back(with_stage(stage, one) + one.question);
+      notes.push_back(with_stage(stage, one) + (is_later_question(one) ? "check then asks: " : "") + one.question);
   }
   if (asked.size() > kMarkerQuestionsMax) notes.back() += " syzygy lint lists more.";
 }
@@ -110,8 +117,8 @@ MarkerAdvice marker_advice(const ByStage& outcomes) {
       breaks.push_back(with_stage(stage, *broken) + broken->problem);
       continue;
     }
-    advice.fixes.push_back(
-        marker_fix(objections.empty() ? when_stage_fits(stage) : "if each answer below is yes", stage));
+    const bool answers_nothing = std::ranges::all_of(objections, is_later_question);
+    advice.fixes.push_back(marker_fix(answers_nothing ? when_stage_fits(stage) : "if each answer below is yes", stage));
     add_marker_questions(stage, objections, advice.notes);
   }
   if (advice.fixes.empty()) advice.notes = std::move(breaks);

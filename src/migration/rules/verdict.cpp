@@ -265,7 +265,7 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
   return all;
 }
 
-// `with_unavoidable` adds the failures of a release that are the same in either stage.
+// `with_unavoidable` adds the failures of a release, certain or possible, that no stage answers.
 // REQUIRES: `indexes` are ascending, and pending.
 std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                                           std::span<const std::size_t> indexes, VerdictOptions options,
@@ -278,8 +278,7 @@ std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migratio
     for (const std::size_t index : indexes) {
       std::vector<Objection>& objections = outcomes[index][stage] = std::move(judged[index].objections);
       for (Objection& one : judged[index].others) {
-        if (with_unavoidable && one.consequence == Consequence::kFailsRelease && one.question.empty())
-          objections.push_back(std::move(one));
+        if (with_unavoidable && one.consequence == Consequence::kFailsRelease) objections.push_back(std::move(one));
       }
       keep_only_losses(objections);
     }

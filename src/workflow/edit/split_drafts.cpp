@@ -91,7 +91,8 @@ Draft SplitDrafts::draft_of(const migration::SplitOptions& options, const SplitA
       return attempt(assumed);
     };
     auto questions = migration::with_later_questions(split.error(), options, as_typed);
-    for (migration::Diagnostic& one : questions) offer_unsplit_stages(one, of_.migration, of_.migrations, options);
+    for (migration::Diagnostic& one : questions)
+      offer_unsplit_stages(one, of_.migration, of_.migrations, options, of_.project);
     return refused(split.error().reason, std::move(questions));
   }
   if (auto note = note_on_shared_answer(input_, options, *scoped)) split->notes.push_back(*note);
