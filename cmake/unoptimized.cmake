@@ -19,6 +19,8 @@ set(unoptimized -O0 -fPIC -pthread)
 set(expand_includes -frewrite-includes)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(expand_includes -fdirectives-only)
+  # hiredis sets _FILE_OFFSET_BITS, with which g++ parses the headers again.
+  target_compile_options(PkgConfig::HIREDIS INTERFACE -Wno-error=invalid-pch)
 endif()
 
 # precompile(NAME HEADERS header... LINK library...): defines precompiled_NAME, which is built when a target reuses its header.
