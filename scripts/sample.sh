@@ -4,7 +4,7 @@
 # A job is not repeated if it has passed on the same sources with the same settings, so the same command continues an interrupted run.
 
 sample=         # 1 in a sample
-test_subset=()  # in a sample, the arguments with which CTest runs every fifth test
+test_subset=()  # in a sample, the arguments with which CTest runs every tenth test
 records=build/sample
 
 # size FULL SMALL: prints the one that applies to this run.
@@ -47,7 +47,7 @@ list_records() {
 sample_jobs() {
   local job sources results=()
   export SYZYGY_SEED=${SYZYGY_SEED:-1}
-  test_subset=(--tests-information "$((SYZYGY_SEED % 5 + 1)),,5")
+  test_subset=(--tests-information "$((SYZYGY_SEED % 10 + 1)),,10")
   mkdir -p $records
   say "seed $SYZYGY_SEED; the output of each check is in $records/NAME.log"
   trap 'exit 130' INT

@@ -240,7 +240,7 @@ class SampleTest(ChecksProject):
         self.assertFalse((self.root / "build/asan").exists())
 
     def test_the_seed_chooses_a_part_of_a_suite(self) -> None:
-        for seed, test in (("1", "e2e_capture"), ("2", "e2e_gate"), ("5", "parser")):
+        for seed, test in (("1", "e2e_capture"), ("2", "e2e_gate"), ("10", "parser")):
             self.sample("test", SYZYGY_SEED=seed)
             self.assertEqual(set(self.events()) & {"parser", "e2e_capture", "e2e_gate"}, {test})
 
