@@ -57,6 +57,7 @@ precompile(grpc LINK fmt::fmt Boost::json gRPC::grpc++ HEADERS ${common} boost/j
   google/protobuf/map_field_inl.h google/protobuf/message.h grpcpp/grpcpp.h)
 if(BUILD_TESTING)
   precompile(gtest LINK fmt::fmt GTest::gmock HEADERS ${common} gmock/gmock.h gtest/gtest.h)
+  target_compile_options(precompiled_gtest PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wpedantic>)  # as in the tests; it changes a predefined macro
 endif()
 
 # Our most widely used headers. They are not part of the checksum, and an edit to one recompiles everything, so this suits only a tree that is built
