@@ -153,10 +153,12 @@ check_upgrade() {
 
 # Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.
 check_no_skips() {
+  local preset selection=(--label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}")
+  preset=$(preset_for long)
   install_test_packages
-  build_released_client
-  build "$(preset_for long)" test_programs
-  run_tests "$(preset_for long)" --label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}"
+  build "$preset" test_programs
+  [[ $(ctest --test-dir "build/$preset" --show-only "${selection[@]}") != *e2e_applier_production* ]] || build_released_client
+  run_tests "$preset" "${selection[@]}"
 }
 
 check_claims() {
