@@ -309,11 +309,11 @@ check_fuzz() {
   SYZYGY_FUZZ_SECONDS=${SYZYGY_FUZZ_SECONDS:-$(size 8 1)} python3 tests/fuzz/run.py "build/$(preset_for asan)" ${SYZYGY_FUZZ_TARGETS:-}
 }
 
-# test_variant PRESET LABELS: builds that tree, and runs the tests that have none of these labels. A sample has only the core tests.
+# test_variant PRESET LABELS: builds that tree, and runs the tests that have none of these labels. A sample chooses among the core tests.
 test_variant() {
   install_test_packages check
   build "$(preset_for "$1")" ${sample:+core_test_programs}
-  run_tests "$(preset_for "$1")" --label-exclude "^($slow_labels|cpu-bound|$2)\$" ${sample:+--label-regex '^core$'}
+  run_tests "$(preset_for "$1")" --label-exclude "^($slow_labels|cpu-bound|$2)\$" ${sample:+--label-regex '^core$'} "${test_subset[@]}"
 }
 
 # run_sanitized PRESET [LABEL]: LABEL marks further tests to leave out.

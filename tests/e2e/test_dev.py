@@ -233,10 +233,10 @@ class SampleTest(ChecksProject):
             self.assertEqual(self.events()[-1], f"install --releases {releases} --seed 1")
         self.assertFalse((self.root / "build/long").exists())
 
-    def test_a_sanitizer_runs_the_core_tests_in_a_tree_of_its_own(self) -> None:
+    def test_a_sanitizer_runs_core_tests_in_a_tree_of_its_own(self) -> None:
         self.write("CMakeLists.txt", PROJECT.replace(";no-sanitizer", ""))
         self.sample("asan")
-        self.assertEqual(set(self.events()), {"core_test_programs", "install core", "parser", "e2e_gate"})
+        self.assertEqual(set(self.events()), {"core_test_programs", "install core", "e2e_gate"})
         self.assertFalse((self.root / "build/asan").exists())
 
     def test_the_seed_chooses_a_part_of_a_suite(self) -> None:
