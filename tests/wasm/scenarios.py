@@ -111,6 +111,7 @@ def written_by_hand() -> list[Scenario]:
     return [
         daily,
         replace(daily, name="every command, with CRLF", crlf=True),
+        _with_change("the whole branch", "ALTER TABLE orders RENAME COLUMN note TO remark;\n", ["split"], ["split"]),
         withdrawn,
         sqlite,
         mistakes,

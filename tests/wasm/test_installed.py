@@ -99,7 +99,7 @@ class InstalledTest(unittest.TestCase):
 
         def dialogue(program: str) -> bytes:
             controller, terminal = pty.openpty()
-            os.write(controller, b"4711\n")
+            os.write(controller, b"1\n4711\n\x04")  # Ctrl-D, so that an unexpected question does not wait
             code, _ = self.run_program(program, "split", file, "--diff", stdin=terminal, stdout=terminal, stderr=terminal)
             os.close(terminal)
             shown = b""
