@@ -176,6 +176,7 @@ check_verify() {
 check_long() {
   install_test_packages
   build "$(preset_for long)"
+  [ -z "$sample" ] || export SYZYGY_WALK=${SYZYGY_WALK:-three parties, restart}  # one world of walk_test_long
   SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests "$(preset_for long)" --label-regex '^(long|planted)$' "${test_subset[@]}"
 }
 

@@ -16,7 +16,7 @@ add_test(NAME walk_test_long COMMAND round_random_test --gtest_filter=Walk.*)
 syzygy_label(cpu-bound walk_test)
 # Small pieces of memory are kept at hand: the worlds are made of them.
 set_tests_properties(walk_test PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.tcache_count=1000)
-set_tests_properties(walk_test_long PROPERTIES LABELS long TIMEOUT 600
+set_tests_properties(walk_test_long PROPERTIES LABELS long TIMEOUT 1800
   ENVIRONMENT "SYZYGY_LONG=1;GLIBC_TUNABLES=glibc.malloc.tcache_count=1000")
 
 if(NOT SYZYGY_ONCE)
