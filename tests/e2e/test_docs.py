@@ -22,7 +22,7 @@ OLDER_SPELLINGS = {"sever"}  # they have the help of the current command
 OTHERS = set(
     """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --noinput --no-check-order
-    --data-only --table --schema-only --no-owner --exclude-schema --exclude-table --type --force-conflicts
+    --sample --data-only --table --schema-only --no-owner --exclude-schema --exclude-table --type --force-conflicts
     --tag --only --installed --shell --from-file --set --weeks --server --rm --privileged --build-context --build-arg --short --no-edit --no-install --fail-with-body --json --create-only""".split()
 )
 
