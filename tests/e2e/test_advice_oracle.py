@@ -33,8 +33,10 @@ class AdviceTest(unittest.TestCase):
         self.assertGreater(counts["followed"], counts["migrations"])
 
     def test_a_marker_announces_the_question_that_it_does_not_answer(self):
-        faults, _ = follow_advice([SUBJECTS["unverified-swap/1"]], applies=False)
+        said = []
+        faults, _ = follow_advice([SUBJECTS["unverified-swap/1"]], False, said.append)
         self.assertEqual(faults, [], REPLAY)
+        self.assertIn("check then asks: Does the driver retry", "\n".join(said))
 
 
 class FaultyAdviceTest(unittest.TestCase):

@@ -21,6 +21,7 @@ TEST(Walk, EveryReachableStateKeepsTheInvariants) {
   const char* only = std::getenv("SYZYGY_WALK");
   if (only != nullptr) {
     std::erase_if(walks, [&](const Bounds& bounds) { return !std::string_view(bounds.name).contains(only); });
+    ASSERT_FALSE(walks.empty()) << "SYZYGY_WALK matches no world: " << only;
   }
   const bool whole = std::getenv("SYZYGY_LONG") == nullptr && only == nullptr;
   Coverage coverage;
