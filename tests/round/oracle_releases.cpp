@@ -148,9 +148,11 @@ bool Oracle::runs_early(const Join& join) const {
   for (const Step& step : join.plan && !join.plan->opaque ? join.plan->steps : std::vector<Step>{}) {
     if (step.stage == Stage::kPreDeploy && step.direction == Direction::kUp) early.insert(migration(step));
   }
-  for (const ListedStep& step :
-       !join.plan && join.pre_deploy ? join.manifest.value_or(Manifest{}).steps : std::vector<ListedStep>{}) {
-    if (step.stage == Stage::kPreDeploy) early.emplace(step.id.value, step.checksum.substr(0, 16));
+  const Manifest manifest = join.manifest.value_or(Manifest{});
+  for (const ListedStep& step : manifest.steps) {
+    const Migration one{step.id.value, step.checksum.substr(0, 16)};
+    if (step.stage != Stage::kPreDeploy) early.erase(one);
+    if (step.stage == Stage::kPreDeploy && !join.plan && join.pre_deploy) early.insert(one);
   }
   for (const auto& [copy, steps] : deferred_) {
     if (copy.first == join.party || copy.second != join.release) continue;

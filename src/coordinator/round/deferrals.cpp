@@ -1,6 +1,7 @@
 #include "round/deferrals.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,17 @@ std::string with_client(const PartyName& party, const std::string& version) {
 
 StepKey listed_key(const ListedStep& step) { return {step.id, step.checksum.substr(0, kChecksumDigits)}; }
 
+// A plan calls a migration that fits either stage pre-deploy, because its hash must not depend on what is pending. Only
+// the manifest says that the joiner would defer it too.
+std::set<StepKey> steps_that_may_wait(const Join& join) {
+  std::set<StepKey> keys;
+  if (!join.manifest) return keys;
+  for (const ListedStep& step : join.manifest->steps) {
+    if (step.stage != Stage::kPreDeploy) keys.insert(listed_key(step));
+  }
+  return keys;
+}
+
 // Django's --pre-deploy has no plan: it sends its manifest, and then applies those steps without a round.
 std::vector<StepKey> pre_deploy_steps(const Join& join) {
   std::vector<StepKey> keys;
@@ -25,6 +37,8 @@ std::vector<StepKey> pre_deploy_steps(const Join& join) {
     for (const Step& step : join.plan->steps) {
       if (step.stage == Stage::kPreDeploy && step.direction == Direction::kUp) keys.push_back(key_of(step));
     }
+    const std::set<StepKey> may_wait = steps_that_may_wait(join);
+    std::erase_if(keys, [&](const StepKey& key) { return may_wait.contains(key); });
   } else if (!join.plan && join.pre_deploy && join.manifest) {
     for (const ListedStep& step : join.manifest->steps) {
       if (step.stage == Stage::kPreDeploy) keys.push_back(listed_key(step));
@@ -59,7 +73,7 @@ void learn_deferrals(Record& record, const Join& join) {
       all, [&](const Deferral& one) { return one.party == join.party && one.release == join.release; });
   if (own == all.end()) own = all.insert(all.end(), Deferral{join.party, join.release, {}, {}});
   own->client_version = join.client_version;
-  // A step without a stage is applied, or beyond --to.
+  // A step without a stage is applied, is beyond --to, or fits either stage.
   for (const ListedStep& step : join.manifest->steps) {
     if (step.stage == Stage::kUnknown) continue;
     StepKey key = listed_key(step);

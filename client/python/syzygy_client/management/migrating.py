@@ -216,8 +216,8 @@ class Migrate:
             return None
         planned = {str(migration) for migration, _ in self.planned}
         stages = pending_stages(self.connection, self.loader) if STAGED or self.pre_deploy or stage_config.enabled() else {}
-        if self.pre_deploy:  # a first deployment also applies post-deploy migrations
-            stages.update(dict.fromkeys(planned, PRE_DEPLOY))
+        if self.pre_deploy:  # a first deployment also applies post-deploy migrations, which a region that planned at another time defers
+            stages = {step: stage for step, stage in stages.items() if stage == PRE_DEPLOY or step not in planned}
         return manifest_of(files_of(self.disk), stages, planned if self.options.get("fake") else ())
 
     def record_release(self, manifest: Optional[Message]) -> None:

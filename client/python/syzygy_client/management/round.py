@@ -22,7 +22,7 @@ from ..progress import Progress
 from ..region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
 from ..session import VOTES_UNKNOWN, Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from ..settings import BARRIER, RoundSettings
-from ..stages.planning import guessed_steps, refuse_guesses, step_stages
+from ..stages.planning import guessed_steps, pending_stages, refuse_guesses
 from .migrating import CLIENT_VERSION, Migrate, voting
 
 
@@ -76,9 +76,9 @@ class Round(Migrate):
         waits = bool(pending) and not self.options["exits_when_pending"]
         may_be_schedule = rollout.obstacle and not deployed and not waits and has_voted(view, self.party)
         # This command exits 0 with migrations pending, which a pipeline must not take for the step before its deployment.
-        if pending and not may_be_schedule and step_stages(self.connection, self.planned)[0] == PRE_DEPLOY:
+        if pending and not may_be_schedule and (early := self._leading_pre_deploy(pending)):
             raise RoundEnded(
-                f"{pending[0]} is pre-deploy and pending. Run migrate --pre-deploy, deploy the release, then rerun this command. "
+                f"{early} is pre-deploy and pending. Run migrate --pre-deploy, deploy the release, then rerun this command. "
                 "If no old code is running, migrate --ignore-gate applies both stages",
                 rules.EXIT_PLAN,
             )
@@ -92,6 +92,12 @@ class Round(Migrate):
             raise RoundEnded(f"timed out after {self.options['quorum_timeout']} s: {text}", rules.EXIT_GATE)
         self.say(text)
         return False
+
+    def _leading_pre_deploy(self, pending: List[str]) -> Optional[str]:
+        """The first pending migration, if it is pre-deploy. Those that the region's ``--pre-deploy`` may have deferred do not count."""
+        stages = pending_stages(self.connection, self.loader)
+        first = next((step for step in pending if step in stages), None)
+        return first if first and stages[first] == PRE_DEPLOY else None
 
     def _act_without_vote(self, view: Message, deployed: bool) -> None:
         link = self.rounds.link

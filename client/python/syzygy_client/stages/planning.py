@@ -30,6 +30,7 @@ from .losses import CONTENT_TYPE, Loss, losses, of_release, renames_in, unanswer
 from .removals import is_kept, removal_recipes
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
+from .waiting import deferred
 
 DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is reverted
 Lacked = Callable[[Iterable[Any]], Iterable[Tuple[str, str]]]  # of these migrations, the IDs that a running release lacks, with its name
@@ -106,9 +107,10 @@ def refuse_guesses(connection: Any, plan: DjangoPlan, why: str) -> NoReturn:
 
 
 def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
-    """By step ID, for every unapplied migration in the loader's graph.
+    """By step ID, for the unapplied migrations in the loader's graph.
 
-    A migration that fits either stage is post-deploy if ``--pre-deploy`` defers it behind a post-deploy one.
+    A migration that fits either stage is post-deploy if ``--pre-deploy`` defers it behind a post-deploy one. Once that one is applied, it
+    is left out: the daemon compares the regions' manifests, and another region may have sent its own earlier.
     """
     graph = loader.graph
     pending = dict.fromkeys(key for leaf in graph.leaf_nodes() for key in graph.forwards_plan(leaf) if key not in loader.applied_migrations)
@@ -116,11 +118,16 @@ def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
         return {".".join(key): _stage_in_django_syzygy(graph.nodes[key], False) for key in pending}
     inference = Inference(loader, connection)
     unsafe = _unsafe(inference, loader, set(pending))
+    kinds = {key: Kind.AMBIGUOUS if key in unsafe else inference.verdict(key).kind for key in pending}
+    may_wait = deferred(inference) if Kind.EITHER in kinds.values() else {}
     stages: Dict[Key, str] = {}
-    for key in pending:
-        kind = Kind.AMBIGUOUS if key in unsafe else inference.verdict(key).kind
-        deferred = kind is Kind.EITHER and any(stages.get(parent.key) == POST_DEPLOY for parent in graph.node_map[key].parents)
-        stages[key] = POST_DEPLOY if deferred else STEP_STAGES[kind]
+    for key, kind in kinds.items():
+        if kind is not Kind.EITHER:
+            stages[key] = STEP_STAGES[kind]
+        elif any(stages.get(parent.key) == POST_DEPLOY for parent in graph.node_map[key].parents):
+            stages[key] = POST_DEPLOY
+        elif key not in may_wait:
+            stages[key] = PRE_DEPLOY
     return {".".join(key): stage for key, stage in stages.items()}
 
 
