@@ -104,12 +104,14 @@ Exit remove_steps_files(const Context& context, const SplitArgs& args, const std
   return args.check && !paths.empty() ? kExitFindings : kExitOk;
 }
 
+// The steps file of a renumbered migration holds the author's answers until its successor is written.
 Exit deliver(const Context& context, const SplitArgs& args, const workflow::SplitFiles& split) {
+  if (!args.check) {
+    SYZYGY_TRY(args.diff ? show_diff(split.directory, split.files)
+                         : write_split_files(context, split.directory, split.files));
+  }
   const int removed = conclude(context, remove_steps_files(context, args, split.obsolete));
-  if (args.check) return split.files.empty() ? removed : std::max<int>(removed, kExitFindings);
-  SYZYGY_TRY(args.diff ? show_diff(split.directory, split.files)
-                       : write_split_files(context, split.directory, split.files));
-  return removed;
+  return args.check && !split.files.empty() ? std::max<int>(removed, kExitFindings) : removed;
 }
 
 // Asks in a terminal, and remembers the answers.

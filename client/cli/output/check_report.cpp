@@ -83,8 +83,21 @@ std::string new_enum_values(const CheckReport& report) {
   return names.empty() ? "" : "old code may read a new value of enum " + names + " once new code has written it";
 }
 
+std::vector<std::string> late_data_changes(const CheckReport& report) {
+  std::set<std::string> all;
+  for (const migration::Finding& finding : report.lint.findings) {
+    if (workflow::is_caveat(finding) && finding.rule == &migration::kLateDataChange) all.insert(finding.message);
+  }
+  std::vector<std::string> notes(all.begin(), all.end());
+  if (notes.size() <= kCommentNotesMax) return notes;
+  notes.resize(kCommentNotesMax);
+  notes.push_back(fmt::format("and {} more, which --output json lists", all.size() - kCommentNotesMax));
+  return notes;
+}
+
 std::vector<std::string> caveats(const CheckReport& report) {
-  std::vector<std::string> all{blocked_deletes(report), new_enum_values(report)};
+  std::vector<std::string> all = late_data_changes(report);
+  all.insert(all.end(), {blocked_deletes(report), new_enum_values(report)});
   std::erase(all, "");
   return all;
 }

@@ -301,7 +301,8 @@ Result<void> check_cleanups(const SplitDraft& draft) {
       if (problem.empty()) continue;
       return draft.refuse(i, "SPLIT_STAGE_NEEDED", "this statement " + problem,
                           {edit_fix(std::string(kNarrowCleanup)),
-                           stage_fix("accept that, and that new code can read NULL until then", Stage::kPostDeploy)});
+                           stage_fix("if the statement may change those rows, and new code can read NULL until it runs",
+                                     Stage::kPostDeploy)});
     }
   }
   return {};

@@ -52,7 +52,9 @@ void find_missing_steps(const std::vector<Migration>& migrations, const VerdictO
     split.earlier = {migrations.data(), index};
     if (!split_has_recipe(migrations[index], schema, split)) continue;
     missing.insert(index);
-    objection.split_has_recipe = objection.stops_migrate = true;
+    objection.split_has_recipe = true;
+    split.batches_constants = false;  // a migration that was merged before this recipe existed must still run
+    objection.stops_migrate = split_has_recipe(migrations[index], schema, split);
     objection.problem += ", and the migration has no steps file";
     objection.fixes = {fix_by_split(objection, options), ignore_fix(objection, "if the lock is acceptable")};
   }

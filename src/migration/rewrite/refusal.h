@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "migration/rules/diagnostic.h"
+#include "migration/rules/late_changes.h"
 #include "migration/rules/verdict.h"
 #include "migration/sql/statements.h"
 
@@ -22,6 +23,7 @@ struct Refusal {
 
 inline std::unexpected<Error> refusal_at(Dialect dialect, const std::string& path, const Statement& statement,
                                          Refusal refusal) {
+  state_late_effects(dialect, {&statement, 1}, refusal.fixes);
   const Diagnostic diagnostic{.file = path,
                               .place = statement.place,
                               .problem = std::move(refusal.problem),
@@ -37,8 +39,8 @@ inline Fix maintenance_fix() { return edit_fix("apply it unsplit during a mainte
 inline Fix keep_name_fix() { return model_fix("keep the name, and change only what the code calls it"); }
 inline Fix database_fix() { return split_fix("read the database's catalog", "--database URL"); }
 inline std::vector<Fix> either_stage() {
-  return {stage_fix("if old code tolerates it", Stage::kPreDeploy),
-          stage_fix("if new code works without it", Stage::kPostDeploy)};
+  return {stage_fix("if old code works after this statement, run it early", Stage::kPreDeploy),
+          stage_fix("if new code works before this statement, run it late", Stage::kPostDeploy)};
 }
 
 }  // namespace syzygy::migration

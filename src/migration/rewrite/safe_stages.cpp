@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/unique_keys.h"
 
@@ -24,12 +25,14 @@ class SafeStages {
 
   void take(std::size_t statement) {
     const Analysis& analysis = draft_.effects[statement];
+    const std::optional<Proof> fill = of_constant_fill(statement);  // follow() forgets a column that is filled
     unreleased_.follow(draft_.up.statements[statement].text, analysis, draft_.directory);
     if (draft_.answer_for(statement) == Stage::kPostDeploy || draft_.up.prepared.contains(statement)) return;
     std::vector<Proof> proofs;
     for (const Action& action : analysis.actions) {
       std::optional<Proof> proof = of_new_object(action);
       if (!proof) proof = of_new_type(action);
+      if (!proof) proof = fill;
       if (!proof && !is_early(draft_.classified[statement].whole)) proof = of_restriction(action);
       if (!proof) return;
       proofs.push_back(std::move(*proof));
@@ -66,6 +69,20 @@ class SafeStages {
     const std::size_t distance = unreleased_.distance_to(action.object, action.part);
     if (!action.is<op::AlterColumnType>() || distance == 0) return std::nullopt;
     return Proof{described(action) + " is new on this branch, so it changes before the deployment", distance};
+  }
+
+  [[nodiscard]] std::optional<Proof> of_constant_fill(std::size_t statement) const {
+    const Action& action = draft_.effects[statement].actions.front();
+    if (!action.is<op::Update>()) return std::nullopt;
+    std::size_t distance = 0;
+    for (const std::string& column : columns_of(action)) {
+      if (unreleased_.distance_to(action.object, column) == 0) return std::nullopt;
+      distance = std::max(distance, unreleased_.distance_to(action.object, column));
+    }
+    if (!recipes::is_constant_fill(draft_, statement)) return std::nullopt;
+    return Proof{"the columns that this branch adds to " + describe(action.object) +
+                     " get their constants before the deployment",
+                 distance};
   }
 
   [[nodiscard]] std::optional<Proof> of_restriction(const Action& action) const {

@@ -26,6 +26,7 @@
 #include "migration/source/formats.h"
 #include "migration/sql/copy_rows.h"
 #include "migration/sql/hidden_characters.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/readers.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/sqlite_replay.h"
@@ -481,6 +482,15 @@ Result<SplitResult> split_transactions(const Migration& migration, const Schema&
   return whole ? Splitter(*whole, before, options).split() : split_between_transactions(migration, before, options);
 }
 
+// Batches divide the transaction, which the other statements may not allow. The verdict then objects to the lock.
+std::optional<SplitResult> without_batched_constants(const Migration& migration, const Schema& before,
+                                                     SplitOptions options) {
+  if (find_keyword(options.dialect, migration.up.text, "UPDATE") == std::string::npos) return std::nullopt;
+  options.batches_constants = false;
+  auto split = Splitter(migration, before, options).split();
+  return split ? std::optional(std::move(*split)) : std::nullopt;
+}
+
 Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
   if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
   // Each statement keeps its place in the file, unless it may be what causes a refusal.
@@ -489,6 +499,7 @@ Result<SplitResult> split_statements_of(const Migration& migration, const Schema
   Splitter splitter(migration, before, options);
   split = splitter.split_after_refusal();
   if (split) return split;
+  if (auto unbatched = without_batched_constants(migration, before, options)) return std::move(*unbatched);
   return splitter.blame_early_cleanup(std::move(split.error()), options);
 }
 

@@ -63,6 +63,7 @@ struct SplitOptions {
   FillAnswers fills = {};
   Orm orm = Orm::kUnknown;  // see orm_of()
   Unreleased unreleased = {};
+  bool batches_constants = true;  // see pieces/constant_fills.h
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

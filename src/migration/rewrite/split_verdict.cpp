@@ -4,6 +4,7 @@
 
 #include "migration/rewrite/refusal.h"
 #include "migration/rules/fixes.h"
+#include "migration/rules/late_changes.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/step_origins.h"
 #include "migration/source/steps.h"
@@ -57,10 +58,11 @@ std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSourc
     change = split_fix("and old code writes no duplicates", flag + "pre_deploy");
   if (!answer && objection.rule == kRejectingTrigger.id) change = split_fix("", flag + "post_deploy");
   std::vector<Fix> fixes;
-  if (change) fixes.push_back(with_condition("if not", *change));
+  const Ruling& ruling = find_rule(objection.rule)->ruling;
+  if (change) fixes.push_back(with_condition(ruling.if_no, *change));
   fixes.push_back(answer || !objection.answered_by_stage
-                      ? ignore_fix(objection, "if so")
-                      : split_fix("if so", flag + std::string(to_string(objection.stage))));
+                      ? ignore_fix(objection, ruling.if_yes)
+                      : split_fix(std::string(ruling.if_yes), flag + std::string(to_string(objection.stage))));
   return fixes;
 }
 
@@ -76,10 +78,10 @@ Objection about_original(Objection objection, const Migration& original, const S
     return objection;
   }
   objection.place = source.place;
-  for (const Statement& one : statements_of(options.dialect, original.up).value_or(std::vector<Statement>{})) {
-    if (one.place == source.place)
-      objection.statement = excerpt(options.dialect, one.text, kObjectionStatementBytesMax);
-  }
+  auto written = statements_of(options.dialect, original.up).value_or(std::vector<Statement>{});
+  std::erase_if(written, [&](const Statement& one) { return one.place != source.place; });
+  if (!written.empty())
+    objection.statement = excerpt(options.dialect, written.back().text, kObjectionStatementBytesMax);
   if (objection.answer == ReleaseAnswer::kNeedsDecision) {
     std::optional<Stage> answer = options.answers.empty() ? options.unclear : std::nullopt;
     if (const auto own = options.answers.find(source.place.line); own != options.answers.end())
@@ -88,6 +90,7 @@ Objection about_original(Objection objection, const Migration& original, const S
     if (objection.comes_first()) answer = objection.stage;
     objection.fixes = fixes_for_question(objection, source, answer,
                                          "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
+    state_late_effects(options.dialect, written, objection.fixes);
     if (answer && answer != objection.stage) {
       objection.notes.push_back("The statement stays " + std::string(to_string(objection.stage)) +
                                 ", although the given stage is " + std::string(to_string(*answer)) + ".");
@@ -137,6 +140,7 @@ void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, con
     MarkerAdvice markers =
         markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
                     {.dialect = options.dialect, .stages = options.stages, .severities = project.severities});
+    state_late_effects(options.dialect, original.up, markers.fixes);
     for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
     diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
   }

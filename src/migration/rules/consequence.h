@@ -36,6 +36,9 @@ struct Ruling {
   // No stage or recipe avoids the harm, and the author has asked for the change. `split` and `migrate` only warn.
   bool only_check_stops = false;
   bool changes_model = false;  // `instead` does
+  // When to choose the fix, and when to accept the harm that the question is about.
+  std::string_view if_no = "if not";
+  std::string_view if_yes = "if so";
 };
 
 inline constexpr std::string_view kMoveLater = "move the statement to a post_deploy migration";

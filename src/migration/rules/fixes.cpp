@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "migration/rules/late_changes.h"
 #include "migration/rules/rules.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
@@ -70,7 +71,8 @@ void add_marker_questions(Stage stage, const std::vector<Objection>& objections,
 }
 
 std::string_view when_stage_fits(Stage stage) {
-  return stage == Stage::kPreDeploy ? "if old code tolerates it" : "if new code works without it";
+  return stage == Stage::kPreDeploy ? "if old code works after this migration"
+                                    : "if new code works before this migration";
 }
 
 }  // namespace
@@ -96,7 +98,8 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   const bool asks = !objection.question.empty();
   const Fix explain{Fix::Kind::kCommand, "follow the steps in", "syzygy explain " + std::string(objection.rule)};
   const Fix safe = safe_fix(objection, migration, options).value_or(explain);
-  fixes.push_back(with_condition(asks ? "if not" : "", safe));
+  const Ruling& ruling = find_rule(objection.rule)->ruling;
+  fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   if (!asks) {
     const Consequence consequence = objection.consequence;
     fixes.push_back(ignore_fix(objection, consequence == Consequence::kBlocksTable ? "if the lock is acceptable"
@@ -104,8 +107,9 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
                                                                                    : "if no running code is affected"));
     return;
   }
-  fixes.push_back(offers_marker && objection.answered_by_stage ? marker_fix("if so", objection.stage)
-                                                               : ignore_fix(objection, "if so"));
+  fixes.push_back(offers_marker && objection.answered_by_stage ? marker_fix(ruling.if_yes, objection.stage)
+                                                               : ignore_fix(objection, ruling.if_yes));
+  state_late_effects(options.dialect, migration.up, {&fixes.back(), 1});
   if (auto setting = project_setting(objection)) fixes.push_back(std::move(*setting));
 }
 
@@ -143,11 +147,13 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
   }
   const bool is_tool_step = migration.up.captured.tool_reason.has_value();
   MarkerAdvice& markers = objection.markers = marker_advice(outcomes);
+  state_late_effects(options.dialect, migration.up, markers.fixes);
   if (markers.fixes.empty()) {
     markers.fixes.push_back(is_tool_step ? fix_for_tool_step()
                                          : edit_fix("neither stage suits the whole file, so divide it into several"));
   } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
-    markers.fixes.push_back({Fix::Kind::kSetting, "for all such statements, set " + setting + " to a stage"});
+    markers.fixes.push_back(
+        {Fix::Kind::kSetting, "for all such statements, set " + setting + " to a stage, with the effects above"});
   }
   const bool is_mixed = unknown.metadata.contains("pre_deploy") || unknown.metadata.contains("post_deploy");
   if (is_tool_step || migration.repeatable || (!is_mixed && markers.notes.empty())) {
@@ -158,6 +164,7 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
     for (const auto& [stage, objections] : outcomes) {
       if (objections.empty()) objection.fixes.push_back(marker_fix(when_stage_fits(stage), stage));
     }
+    state_late_effects(options.dialect, migration.up, objection.fixes);
   }
   if (options.dialect != Dialect::kPostgres) return objection;
   for (const std::string& block : unparsed_blocks(migration.up)) {

@@ -12,6 +12,7 @@
 #include "migration/rules/enabled_rules.h"
 #include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
+#include "migration/rules/late_changes.h"
 #include "migration/rules/later_drops.h"
 #include "migration/rules/lossy_reverse.h"
 #include "migration/rules/messages.h"
@@ -149,7 +150,8 @@ class File {
                     .has_down = migration_.down.has_value(),
                     .others_have_down = others_have_down,
                     .assume_required = options_.assume_required,
-                    .orm = orm_of(migration_)};
+                    .orm = orm_of(migration_),
+                    .staged_by_split = is_staged_by_split(options_.dialect, migration_, options_.stages)};
     std::size_t begun = 0;  // statements
     Drops dropped;
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
@@ -366,8 +368,9 @@ class File {
     if (old || options_.one_phase) return std::nullopt;
     const auto& metadata = decision.question->metadata;
     const bool one_side = !metadata.contains("pre_deploy") || !metadata.contains("post_deploy");
-    Finding finding = make(kStageAmbiguous, decision.question->message,
-                           one_side ? "-- syzygy:stage pre_deploy\n-- or, if only new code needs it, post_deploy" : "");
+    constexpr std::string_view kEitherStage =
+        "-- syzygy:stage pre_deploy\n-- or post_deploy, where a data change also changes what new code has written";
+    Finding finding = make(kStageAmbiguous, decision.question->message, one_side ? kEitherStage : "");
     for (const char* side : {"ambiguous", "post_deploy", "pre_deploy"}) {
       const auto found = metadata.find(side);
       if (found == metadata.end()) continue;
@@ -498,6 +501,7 @@ class File {
       if (!holds(pending.rule->when) || !holds(pending.entry.when)) continue;
       if (pending.entry.needs_stage && !stage) continue;
       if (pending.entry.holds_after && !pending.entry.holds_after(schema_)) continue;
+      if (pending.entry.safe_in_stage) pending.entry.safe = pending.entry.safe_in_stage(stage);
       take(*pending.rule, pending.entry, *pending.action, pending.statement);
     }
   }

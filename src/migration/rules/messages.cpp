@@ -3,12 +3,47 @@
 #include <algorithm>
 
 #include "migration/rules/backfill_obstacle.h"
+#include "migration/rules/ignore.h"
+#include "migration/rules/late_changes.h"
+#include "migration/rules/rules.h"
 #include "migration/schema/names.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/edits.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
+namespace {
+
+constexpr std::string_view kBatchesCommit = "each batch commits separately, so a failure leaves only some rows changed";
+
+// The answer goes with the statement, so that its new migration does not ask again.
+std::string ignores_of_late_update(const Subject& subject) {
+  for (const Statement* statement : {&subject.statement(), &subject.statements.front()}) {
+    for (const Comment& comment : statement->comments) {
+      const auto ignore = read_ignore(comment);
+      if (ignore && (ignore->file || statement == &subject.statement()) && ignore->covering(kLateUpdate))
+        return comment.text + "\n";
+    }
+  }
+  const bool is_answered = subject.staged_by_split && subject.script.stage == Stage::kPostDeploy &&
+                           updates_every_row(subject.dialect, subject.analyses[subject.index].actions.front());
+  return is_answered ? "-- syzygy:ignore late-update because split --stage has accepted that\n" : "";
+}
+
+// Without its marker, a backfill would be post-deploy.
+std::string as_backfill(const std::string& sql, std::optional<Stage> stage) {
+  const std::string commits(kBatchesCommit);
+  if (!stage) {
+    return "Choose the stage first. Then give the UPDATE a migration of its own, with that -- syzygy:stage marker and "
+           "-- syzygy:backfill; " +
+           commits + ".";
+  }
+  const std::string late = stage == Stage::kPostDeploy ? "-- " + std::string(kLateUpdateEffect) + "\n" : "";
+  return "-- in a migration of its own; " + commits + "\n" + late + "-- syzygy:stage " +
+         std::string(to_string(*stage)) + "\n-- syzygy:backfill\n" + sql + ";";
+}
+
+}  // namespace
 
 std::string part_of(const Action& action, std::string_view word) {
   if (action.part.empty()) return describe(action.object);
@@ -29,16 +64,24 @@ bool in_body(const Subject& subject) {
   return subject.in_body || !has_keyword_at(subject.dialect, subject.statement().text, 0, {"CREATE", "ALTER"});
 }
 
-std::string as_backfill(const Subject& subject) {
-  const std::string& statement = subject.statement().text;
-  if (subject.in_body || !read_batched(subject.dialect, statement)) {
-    return "Rewrite it as a plain UPDATE that -- syzygy:backfill accepts, or run it for one range of the primary key "
-           "at "
-           "a time, each in a separate transaction.";
-  }
-  if (!backfill_obstacle(subject).empty())
-    return "Run it from a script, for one range of rows at a time, each in a separate transaction.";
-  return "-- in a migration of its own, which then runs in batches\n-- syzygy:backfill\n" + statement + ";";
+Report::Entry with_batches_advice(std::string message, const Subject& subject) {
+  const Statement& statement = subject.statement();
+  const std::string by_hand =
+      "for one range of rows at a time, in the same stage; " + std::string(kBatchesCommit) + ".";
+  if (subject.in_body || !read_batched(subject.dialect, statement.text))
+    return {std::move(message), "Rewrite it as a plain UPDATE that -- syzygy:backfill accepts, or run it " + by_hand};
+  if (!backfill_obstacle(subject).empty()) return {std::move(message), "Run it from a script, " + by_hand};
+  return {.message = std::move(message),
+          .safe_in_stage = [sql = ignores_of_late_update(subject) + statement.text](std::optional<Stage> stage) {
+            return as_backfill(sql, stage);
+          }};
+}
+
+bool fills_own_columns(const Action& action, const Subject& subject) {
+  const auto is_new = [&](const std::string& column) {
+    return subject.schema.use_of_column(action.object, column) == Use::kNew;
+  };
+  return action.is<op::Update>() && !columns_of(action).empty() && std::ranges::all_of(columns_of(action), is_new);
 }
 
 std::string concurrently_text(const Subject& subject) {

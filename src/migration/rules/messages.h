@@ -24,8 +24,11 @@ std::string not_valid_text(const Action& action, const Subject& subject, std::st
 
 // Whether the migration has the backfill directive, so that its statement runs in batches.
 inline bool is_backfill(const Subject& subject) { return subject.script.backfill.has_value(); }
-// Advice to run the statement in batches: with the backfill directive if that accepts it, and otherwise by hand.
-std::string as_backfill(const Subject& subject);
+// A finding with the advice to run the UPDATE in batches, in the stage that it has: with the backfill directive if that
+// accepts it, and otherwise by hand.
+Report::Entry with_batches_advice(std::string message, const Subject& subject);
+// Whether the action is an UPDATE that assigns only columns which its own migration adds.
+bool fills_own_columns(const Action& action, const Subject& subject);
 
 // Advice to build the index CONCURRENTLY before adding the constraint. `constraint` is UNIQUE or PRIMARY KEY.
 std::string with_index_before(const Action& action, const Subject& subject, std::string_view constraint);

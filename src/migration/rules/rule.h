@@ -166,6 +166,7 @@ struct Subject {
   std::vector<const Action*> enum_values = {};  // that earlier statements of the transaction have added
   bool row_security_off = false;  // set by an earlier statement of the file: hidden rows are then an error
   Orm orm = Orm::kUnknown;
+  bool staged_by_split = false;  // see is_staged_by_split()
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }
@@ -190,6 +191,8 @@ class Report {
     bool needs_stage = false;         // not in a migration whose stage is unknown, which `split` will rearrange
     ObjectName about = {};            // for a summary of several findings
     std::optional<Fix> instead = {};  // replaces Ruling::instead; of kind kSplit if split has a recipe
+    // Replaces `safe` with a form that keeps the migration's stage, which is nullopt if it is unknown.
+    std::function<std::string(std::optional<Stage>)> safe_in_stage = {};
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

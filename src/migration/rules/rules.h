@@ -102,6 +102,8 @@ extern const Rule kUnusedIgnore;
 extern const Rule kCopyLosesWrites;
 extern const Rule kDeleteEverything;
 extern const Rule kFillLosesWrites;
+extern const Rule kLateDataChange;
+extern const Rule kLateUpdate;
 extern const Rule kOneWayCopy;
 extern const Rule kOpenedBeforeDrop;
 extern const Rule kOverwrittenWrites;

@@ -17,7 +17,8 @@ const Rule kStageAmbiguous{
     .why =
         "`syzygy migrate --pre-deploy` refuses to run it: before the deployment it could break old code, and after it "
         "new code.",
-    .safe = R"sql(-- two migrations (syzygy split --organize), or set the stage explicitly:
+    .safe = R"sql(-- two migrations (syzygy split --organize), or set the stage explicitly;
+-- after the deployment, a data change also changes what new code has written
 -- syzygy:stage post_deploy)sql",
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text;
 ALTER TABLE orders DROP COLUMN note)sql"},

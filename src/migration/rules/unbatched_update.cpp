@@ -12,9 +12,9 @@ void check_unbatched_update(const Action& action, const Subject& subject, Report
                           ? !update->found_by.empty()
                           : subject.schema.finds_one(action.object, update->found_by);
   if (by_key) return;
-  report.add(
+  report.add(with_batches_advice(
       "updates every row of " + describe(action.object) + " where " + update->fills_nulls + " is NULL in one statement",
-      as_backfill(subject));
+      subject));
 }
 
 }  // namespace
@@ -30,7 +30,8 @@ const Rule kUnbatchedUpdate{
     .why =
         "In a new column every row is NULL. Each updated row stays locked until the transaction ends, so writers wait "
         "for the whole statement, and it cannot be interrupted and resumed.",
-    .safe = R"sql(-- in a migration of its own, which then runs in batches
+    .safe = R"sql(-- in a migration of its own, with the stage that the UPDATE has now; each batch commits separately
+-- syzygy:stage pre_deploy
 -- syzygy:backfill
 UPDATE orders SET weight = 0 WHERE weight IS NULL;)sql",
     .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},

@@ -7,7 +7,7 @@ namespace {
 void check_update_everything(const Action& action, const Subject& subject, Report& report) {
   const auto* const update = action.as<op::Update>();
   if (update == nullptr || !update->whole_table || is_backfill(subject)) return;
-  report.add("updates every row of " + describe(action.object) + " in one statement", as_backfill(subject));
+  report.add(with_batches_advice("updates every row of " + describe(action.object) + " in one statement", subject));
 }
 
 }  // namespace
@@ -24,7 +24,8 @@ const Rule kUpdateEverything{
     .why =
         "It locks every row until the transaction ends, writes a second copy of the table, and cannot be interrupted "
         "and resumed.",
-    .safe = R"sql(-- in a migration of its own, which then runs in batches
+    .safe = R"sql(-- in a migration of its own, with the stage that the UPDATE has now; each batch commits separately
+-- syzygy:stage pre_deploy
 -- syzygy:backfill
 UPDATE orders SET note = 'x';)sql",
     .claim = Claim{.lock = LockMode::kRowExclusive, .scans = true},

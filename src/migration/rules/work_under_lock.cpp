@@ -94,8 +94,9 @@ const Rule kWorkUnderLock{
         "The lock is held until the transaction ends, so writes to that table are blocked throughout the slow "
         "statement. ACCESS EXCLUSIVE also blocks reads.",
     .safe =
-        "Put the locking statements in a short migration, and the slow work in another. An UPDATE or DELETE of many "
-        "rows can run there in batches: -- syzygy:backfill",
+        "Put the locking statements in a short migration, and the slow work in another, whose -- syzygy:stage marker "
+        "keeps the present stage. With -- syzygy:backfill, an UPDATE or DELETE runs there in batches, each of which "
+        "commits separately.",
     .claim = Claim{.lock = LockMode::kAccessExclusive, .scans = true},
     .fires = {{.sql = R"sql(ALTER TABLE orders ADD COLUMN channel text;
 UPDATE orders SET channel = 'web')sql",

@@ -1,6 +1,7 @@
 #include "workflow/check/branch_check.h"
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <iterator>
 #include <set>
@@ -34,6 +35,9 @@ namespace syzygy::workflow {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::array kCaveatRules{&migration::kNewKeyBlocksDeletes, &migration::kNewEnumValue,
+                                  &migration::kLateDataChange};
 
 // A file that the base has with the same text, as after a cherry-pick, is no conflict.
 void add_name_conflicts(const migration::Listing& listing, const std::string& base, const BranchFiles& files,
@@ -257,8 +261,7 @@ std::size_t strict_failures(const CheckReport& report) {
 }
 
 bool is_caveat(const migration::Finding& finding) {
-  return (finding.rule == &migration::kNewKeyBlocksDeletes || finding.rule == &migration::kNewEnumValue) &&
-         finding.severity == migration::Severity::kNote;
+  return std::ranges::count(kCaveatRules, finding.rule) > 0 && finding.severity == migration::Severity::kNote;
 }
 
 int exit_code(const CheckReport& report) {
@@ -296,7 +299,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   options.stages = config.stages;
   options.one_plan = true;
   options.severities = SYZYGY_TRY(or_exit(kExitUsage, chosen_severities(config, {})));
-  for (const migration::Rule* caveat : {&migration::kNewKeyBlocksDeletes, &migration::kNewEnumValue})
+  for (const migration::Rule* caveat : kCaveatRules)
     options.severities.try_emplace(std::string(caveat->id), migration::Severity::kNote);
   LiveSchema live;
   SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(context, args.database, live, options)));

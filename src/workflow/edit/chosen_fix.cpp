@@ -1,6 +1,7 @@
 #include "workflow/edit/chosen_fix.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -24,14 +25,17 @@ migration::Place statement_start(migration::Dialect dialect, const migration::Sc
 }
 
 // Returns the number of lines that it adds.
-std::size_t insert_comment(std::string& bytes, migration::Place place, const std::string& comment) {
+std::size_t insert_comment(std::string& bytes, migration::Place place, const std::string& comments) {
   std::size_t begin = bytes.starts_with("\xEF\xBB\xBF") ? 3 : 0;
   for (std::size_t line = 1; line < place.line; ++line) begin = bytes.find('\n', begin) + 1;
   const std::string before = bytes.substr(begin, character_offset(std::string_view(bytes).substr(begin), place.column));
   const std::string line_break = bytes.contains("\r\n") ? "\r\n" : "\n";
   const bool begins_line = before.find_first_not_of(" \t") == std::string::npos;
-  bytes.insert(begin + before.size(), begins_line ? comment + line_break + before : line_break + comment + line_break);
-  return begins_line ? 1 : 2;
+  std::string text = begins_line ? "" : line_break;
+  for (const auto line : std::views::split(comments, '\n'))
+    text.append(line.begin(), line.end()).append(line_break).append(begins_line ? before : "");
+  bytes.insert(begin + before.size(), text);
+  return static_cast<std::size_t>(std::ranges::count(text, '\n'));
 }
 
 }  // namespace

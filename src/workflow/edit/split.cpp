@@ -300,6 +300,7 @@ class Splits {
 
   void keep_file(migration::LaidFile laid) {
     add_to_listing(laid, listing_);
+    std::erase(result_.obsolete, (listing_.path / laid.name).string());
     project_.released_with.insert((listing_.path / laid.name).string());
     // A journal or a list of checksums is rewritten for each migration.
     const auto earlier = std::ranges::find(result_.files, laid.name, &migration::LaidFile::name);

@@ -317,9 +317,9 @@ Replacement derive_column(const Context& context, const Action& action, const st
   const Added& added = *computed.added;
   const Preconditions preconditions = computing_preconditions(context, action, name, conversion);
   const std::string& helper = preconditions.helper;
-  auto guard = SYZYGY_TRY(guard_for(
-      context, preconditions, "fills column " + name + " of " + describe(action.object),
-      {stage_fix("fill the column only after the deployment (new code finds it unfilled)", Stage::kPostDeploy)}));
+  auto guard = SYZYGY_TRY(
+      guard_for(context, preconditions, "fills column " + name + " of " + describe(action.object),
+                {stage_fix("if new code works with the unfilled column, fill its NULLs late", Stage::kPostDeploy)}));
 
   std::vector<std::string> kept;
   std::ranges::copy_if(conversion.columns, std::back_inserter(kept),

@@ -9,6 +9,7 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/late_changes.h"
 #include "migration/rules/text_to_enum.h"
 #include "migration/rules/type_family.h"
 #include "migration/schema/types.h"
@@ -51,13 +52,23 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
   const bool keeps_values = !changed.converts && !type_change(context.schema, from, changed.type).narrows;
   if (keeps_values && context.answer == Stage::kPreDeploy) return Stage::kPreDeploy;
 
-  std::vector<Fix> fixes{stage_fix("if so", Stage::kPostDeploy)};
-  if (keeps_values) fixes.push_back(stage_fix("if old code works with the new type", Stage::kPreDeploy));
-  fixes.push_back(with_condition("if not", new_column_fix(context, action)));
+  const std::string changes =
+      "changes the type of " + described(action) + (from.empty() ? "" : " from " + from) + " to " + changed.type;
+  // 950 cents fit a column of euros, so new code's statements would succeed, and USING would make them 95,000.
+  if (changed.converts) {
+    return context.ask(
+        changes + ", and computes other values with USING",
+        "Does new code read and write the converted values in " + action.part + " from the start?",
+        {with_condition("if new code uses the converted values", new_column_fix(context, action)),
+         stage_fix("if new code keeps to the old type and values until the post-deploy stage", Stage::kPostDeploy)});
+  }
+  std::vector<Fix> fixes{
+      stage_fix("if new code works with the old type, convert after the deployment", Stage::kPostDeploy)};
+  if (keeps_values)
+    fixes.push_back(stage_fix("if old code works with the new type, convert before the deployment", Stage::kPreDeploy));
+  fixes.push_back(with_condition("if each release needs its own type", new_column_fix(context, action)));
   if (from.empty()) fixes.push_back(database_fix());
-  return context.ask(
-      "changes the type of " + described(action) + (from.empty() ? "" : " from " + from) + " to " + changed.type,
-      "Does new code work with the old type?", std::move(fixes));
+  return context.ask(changes, "Does new code work with the old type?", std::move(fixes));
 }
 
 // Joins the question about unique keys to that about the stage, since --stage answers both.
@@ -181,7 +192,7 @@ std::vector<std::string> recreated_views(const Context& context) {
 void note_swap(const Context& context, const Action& action, Stage stage) {
   context.note(described(action) + " becomes the last column of the table, and " +
                (stage == Stage::kPostDeploy
-                    ? "keeps its old type until the post-deploy migrations"
+                    ? with_late_effect("keeps its old type until the post-deploy migrations", late_effect(action))
                     : "gets its new type before the deployment. Old code may notice that in functions that take "
                       "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
   context.note("prepared statements that return " + described(action) +

@@ -105,13 +105,16 @@ std::string dropped_input_of(const Context& context, const Action& change) {
   return {};
 }
 
-constexpr const char* kReadsUnclean = "Can new code read the rows as they are?";
+constexpr const char* kReadsUnclean = "Can new code read the rows before they are cleaned?";
+constexpr const char* kCleanLate = "if new code can read such rows, clean them late";
 
 // `obstacle` says why it cannot run before the deployment.
 std::unexpected<Error> ask_about_cleanup(const Context& context, const Action& action, const std::string& obstacle) {
   return context.ask(
       "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment, and " + obstacle,
-      kReadsUnclean, {stage_fix("if so", Stage::kPostDeploy), edit_fix("if not, clean them in an earlier release")});
+      kReadsUnclean,
+      {stage_fix(kCleanLate, Stage::kPostDeploy),
+       edit_fix("if new code needs clean rows, clean them in an earlier release")});
 }
 
 // Replacing NULLs by a value from the same row gives the same result in batches as in one statement.
@@ -154,11 +157,12 @@ Replacement clean_early(const Context& context, const Action& action, const std:
   if (!context.unclear && (!only_nulls || !value.empty())) {
     return context.ask(
         "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment", kReadsUnclean,
-        {stage_fix("if so", Stage::kPostDeploy),
+        {stage_fix(kCleanLate, Stage::kPostDeploy),
          stage_fix(
-             fmt::format("if not, and old code tolerates {}, clean before the deployment {}",
-                         value.empty() ? "that" : "the new enum value " + as_sql_text(value),
-                         repeats ? "and again afterwards" : "only (a later write of old code can stop the migration)"),
+             fmt::format("if new code needs clean rows, and old code tolerates {}, clean before the deployment {}",
+                         value.empty() ? "them" : "the new enum value " + as_sql_text(value),
+                         repeats ? "and again afterwards, which also changes what new code has written"
+                                 : "only (a later write of old code can stop the migration)"),
              Stage::kPreDeploy)});
   }
   Piece early = batches ? as_principal(*batches) : Piece{};
@@ -174,7 +178,7 @@ Replacement clean_early(const Context& context, const Action& action, const std:
   if (!context.unclear) {
     context.note(fmt::format(
         "replaces the NULLs in {} of {} before the deployment, so that new code finds none in the rows that exist, "
-        "and again afterwards, for those that old code writes in between. If old code does not tolerate the new "
+        "and again afterwards, for those that old or new code writes in between. If old code does not tolerate the new "
         "values, pass --stage {}=post_deploy",
         fmt::join(columns_of(action), ", "), describe(action.object), context.line()));
   }

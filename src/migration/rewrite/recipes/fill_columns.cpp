@@ -8,6 +8,7 @@
 
 #include "migration/rewrite/pieces/column_fills.h"
 #include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rules/stale_fill.h"
 #include "migration/sql/edits.h"
@@ -88,16 +89,23 @@ Pieces before_and_after(const Context& context, const Action& action, const std:
 std::unexpected<Error> ask_about_fill(const Context& context, const std::string& fills, bool constant, bool repeatable,
                                       bool repeats) {
   if (constant) {
-    std::vector fixes{stage_fix("those that exist before the deployment", Stage::kPreDeploy)};
-    if (repeatable) fixes.push_back(stage_fix("all that are NULL afterwards", Stage::kPostDeploy));
+    std::vector fixes{stage_fix("if only the rows that exist before the deployment need the value", Stage::kPreDeploy)};
+    if (repeatable)
+      fixes.push_back(stage_fix("if every row that is NULL afterwards needs the value", Stage::kPostDeploy));
     return context.ask(fills + ", but during the deployment either release may insert a row without it",
                        "Which rows get the value?", std::move(fixes));
   }
-  std::vector fixes{edit_fix("read only the row's existing columns"),
-                    stage_fix(std::string(repeats ? "fill early, and NULLs again afterwards" : "fill early only") +
-                                  " (later changes to its inputs are not copied)",
-                              Stage::kPreDeploy)};
-  if (repeatable) fixes.push_back(stage_fix("fill late (new code finds it unfilled)", Stage::kPostDeploy));
+  std::vector fixes{
+      edit_fix("read only the row's existing columns"),
+      stage_fix(
+          std::string(
+              repeats
+                  ? "fill early, and NULLs again afterwards, which also overwrites the NULLs that new code has written"
+                  : "fill early only") +
+              " (later changes to its inputs are not copied)",
+          Stage::kPreDeploy)};
+  if (repeatable)
+    fixes.push_back(stage_fix("if new code works with the unfilled column, fill its NULLs late", Stage::kPostDeploy));
   return context.ask(fills + " with an UPDATE that split cannot keep current", "", std::move(fixes));
 }
 
@@ -137,6 +145,9 @@ Replacement fill_as_staged(const Context& context, const Action& action, const s
 Replacement fill_once(const Context& context, const Action& action, const ClassifiedAction& classified,
                       const std::string& sql) {
   const auto& update = action.get<op::Update>();
+  if (is_pre(classified) && context.unclear != Stage::kPostDeploy) {
+    if (auto batches = fill_constant_in_batches(context, action, sql)) return batches;
+  }
   // Even in a file that needs nothing else, old code goes on writing the inputs of a new column.
   const bool needs_upkeep = is_pre(classified) && fills_from_existing_data(action, context.schema);
   if (!context.staged && !needs_upkeep) return std::nullopt;

@@ -21,12 +21,26 @@ std::optional<TableMove> move_to_bridge(const Context& context) {
   return **move;
 }
 
-void note_table_move(const Context& context, const TableMove& move, const std::string& columns) {
-  context.note("until the post-deploy stage, triggers copy between " + columns + " and " + describe(move.child) +
-               ". If both releases change one value at the same moment, one of them can get a deadlock error");
+// The author's copy gives every parent a child, and the triggers do not. Neither they nor a second backfill can: new
+// code's own INSERT would fail as a duplicate, and a child that it has deleted would come back.
+Result<void> ask_about_childless_rows(const Context& context, const TableMove& move) {
   const auto is_required = [&](const std::string& name) { return context.schema.column(move.parent, name)->not_null; };
-  if (move.has_every_row && std::ranges::none_of(move.values.of_parent, is_required))
-    context.note("a row that old code inserts without a value gets no row in " + describe(move.child));
+  if (!move.has_every_row || std::ranges::any_of(move.values.of_parent, is_required)) return {};
+  const std::string childless = "a row that old code inserts without a value in " +
+                                join_text(move.values.of_parent, " or ") + " gets no row in " + describe(move.child);
+  if (context.answer) {
+    context.note(childless);
+    return {};
+  }
+  return context.ask(
+      "copies every row of " + describe(move.parent) + ", but " + childless,
+      "Does new code work with a row of " + move.parent.name + " that has no row in " + move.child.name + "?",
+      {edit_fix("if new code expects that row, its UPDATE would change nothing and the write would be lost; first make "
+                "new code read " +
+                move.child.name + " with a LEFT JOIN, and write with INSERT ... ON CONFLICT DO UPDATE"),
+       stage_fix(
+           "if new code reads a missing row as empty, and inserts the row when it writes, let triggers copy the values",
+           Stage::kPreDeploy)});
 }
 
 Replacement move_to_table(const Context& context, const Action& copy, const ClassifiedAction&) {
@@ -50,7 +64,9 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
   const auto trigger = [&](std::string_view way) { return sql_name(made_name({"!syzygy", way, move.child.name})); };
   const TableBridge bridge = table_bridge(move, {preconditions.table_sql, context.table_of(copy), function("copy_to"),
                                                  function("copy_from"), trigger("copy_to"), trigger("copy_from")});
-  note_table_move(context, move, columns);
+  SYZYGY_TRY(ask_about_childless_rows(context, move));
+  context.note("until the post-deploy stage, triggers copy between " + both +
+               ". If both releases change one value at the same moment, one of them can get a deadlock error");
   for (const std::string& name : moved) context.memory.exported.insert(apart_key(move.parent, name));
 
   // To the rest of the migration, it is like any other bridge: a new column that depends on those that it copies.
