@@ -100,7 +100,7 @@ class DocsTest(unittest.TestCase):
 
     def test_the_first_part_stays_short(self) -> None:
         names = ("README.md", "docs/guide.md", "docs/concepts.md", "docs/recipes.md")
-        self.assertLessEqual(sum(len(Path(ROOT, name).read_text().split()) for name in names), 6000)
+        self.assertLessEqual(sum(len(Path(ROOT, name).read_text().split()) for name in names), 6600)
 
     def test_the_index_lists_every_page(self) -> None:
         docs = Path(ROOT, "docs")

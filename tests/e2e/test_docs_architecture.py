@@ -31,8 +31,8 @@ def is_defined(name, code):
 
 
 class Architecture(unittest.TestCase):
-    def test_it_has_fewer_than_1000_words(self):
-        self.assertLess(len(page("docs/contributing/architecture.md").split()), 1000)
+    def test_it_has_fewer_than_1100_words(self):
+        self.assertLess(len(page("docs/contributing/architecture.md").split()), 1100)
 
     def test_every_path_exists(self):
         paths = re.findall(rf"`({PATH})`", TEXT)

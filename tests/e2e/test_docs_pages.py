@@ -198,6 +198,24 @@ psql "$DATABASE_URL" -c 'CREATE SCHEMA acme; CREATE SCHEMA birch; CREATE TABLE a
                 self.url = self.create(name)
                 self.locally(examples(f"docs/{name}.md", ""), WITH_STEPS)
 
+    def test_the_opening_example_of_stages_can_ship(self):
+        self.locally([*examples("docs/stages.md", ""), sh("syzygy check\n")], WITH_STEPS)
+
+    def test_each_fill_leaves_the_values_in_the_table(self):
+        section = sections(page("docs/split.md"))["Filling a new column"]
+        header, *rows = ([cell.strip(" `") for cell in line.split("|")[2:-1]] for line in section.splitlines() if line.startswith("| "))
+        self.assertEqual(header, ["Statement", "follow", "once", "existing"])
+        fill = """\
+psql "$DATABASE_URL" -c "TRUNCATE users; INSERT INTO users VALUES (1, 'Ada')"
+echo 'ALTER TABLE users ADD COLUMN handle text; UPDATE users SET handle = lower(name);' > migrations/0002_handle.sql
+"""
+        for column, answer in enumerate(header[1:], 1):
+            with self.subTest(answer):
+                self.url = self.create(answer)
+                self.locally([sh(fill, f"syzygy split --fill {answer}\nsyzygy migrate --local --pre-deploy\n")], WITH_STEPS)
+                handles = [self.query(answer, f"{row[0]} RETURNING coalesce(handle, 'NULL')")[0][0] for row in rows]
+                self.assertEqual(handles, [row[column] for row in rows])
+
     def test_a_vote(self):
         self.in_a_region(examples("docs/regions.md", ""), DROP_EMAIL)
 
@@ -301,10 +319,8 @@ class WithoutPostgres(ExampleTest):
         blocks = code_blocks(sections(page("client/python/README.md"))["Install and run"])
         (settings,) = [block.content for block in blocks if block.language == "python"]
         settings = settings.replace("...]", '"shop"]').replace("127.0.0.1:7410", "$SYZYGY_HTTP")
-        settings = settings.replace('"eu-west"', '__import__("os").environ["REGION"]')
         project = f"""\
 syzygyd --store memory: 2> ../daemon.log &
-export REGION=eu
 python -m django startproject project . && python manage.py startapp shop
 echo 'urlpatterns = []' > project/urls.py
 echo 'class Order(models.Model): pass' >> shop/models.py
@@ -312,11 +328,18 @@ cat >> project/settings.py <<END
 {settings}END
 python manage.py makemigrations shop
 """
-        pipeline, output = examples("client/python/README.md", "Install and run")
-        start = f"for REGION in eu us ap; do ({pipeline.content}) >> log & regions+=($!); done\n"
-        regions = sh(start, 'for one in "${regions[@]}"; do wait $one; done\ncat log\n', STOP_DAEMON)
+        pipeline, output, quorum = examples("client/python/README.md", "Install and run")
+        regions = sh(f"export SYZYGY_REGION SYZYGY_RELEASE=v1\nfor SYZYGY_REGION in eu us ap; do {pipeline.content}done\n")
+        together = sh(
+            """sed -i '/"regions"/d; /"hold"/d; s/orders-prod/together/; s/db.sqlite3/together.sqlite3/' project/settings.py\n""",
+            f"for SYZYGY_REGION in eu us ap; do ({quorum.content}) >> log & regions+=($!); done\n",
+            'for one in "${regions[@]}"; do wait $one; done\ncat log\n',
+            STOP_DAEMON,
+        )
         python = f"PATH={os.path.dirname(sys.executable)}:$PATH\n"
-        self.follow([sh(python, project), regions, output], PYTHONPATH=str(ROOT / "client/python"), PYTHONDONTWRITEBYTECODE="1")
+        self.follow(
+            [sh(python, project), regions, output, together, output], PYTHONPATH=str(ROOT / "client/python"), PYTHONDONTWRITEBYTECODE="1"
+        )
 
 
 class Operating(ExampleTest):
