@@ -74,4 +74,17 @@ std::string table_comment(const Copy& copy, const std::string& table) {
   return "COMMENT ON TABLE " + table + " IS " + db::quoted_literal(copy.comment);
 }
 
+std::string create_index(const KeptDefinition& index, const std::string& table, std::string_view how) {
+  return fmt::format("CREATE {}INDEX {}{}ON {} {}", index.is_unique ? "UNIQUE " : "", how,
+                     index.name.empty() ? "" : sql_name(index.name) + " ", table, index.text);
+}
+
+Statements view_statements(const KeptView& view, const std::string& default_grantees) {
+  Statements statements{fmt::format("CREATE {} {} {}", view.kind, view.name, view.text)};
+  if (!default_grantees.empty()) statements.push_back("REVOKE ALL ON " + view.name + " FROM " + default_grantees);
+  statements.push_back(fmt::format("ALTER {} {} OWNER TO {}", view.kind, view.name, view.owner));
+  for (const Statements& grant : grant_statements(view.grants, "ON " + view.name)) statements.push_back(grant.front());
+  return statements;
+}
+
 }  // namespace syzygy::dropped

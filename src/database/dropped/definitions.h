@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "dropped/description.h"
@@ -29,5 +30,14 @@ StatementGroups column_attributes(const KeptColumn& column, const ColumnPlace& p
 StatementGroups grant_statements(const std::vector<KeptGrant>& grants, const std::string& object);
 // REQUIRES: it had one.
 std::string table_comment(const Copy& copy, const std::string& table);
+// `how` precedes the name: "CONCURRENTLY ". If the index has no name, the server chooses one.
+std::string create_index(const KeptDefinition& index, const std::string& table, std::string_view how = "");
+
+// Default privileges would open a new view, and a view is not bound by the row security of its tables.
+inline constexpr const char* kDefaultGranteesQuery = R"sql(select /* syzygy */
+  string_agg(distinct case grantee when 0 then 'PUBLIC' else grantee::regrole::text end, ', ')
+from pg_default_acl, aclexplode(defaclacl) where defaclobjtype = 'r' and grantee <> defaclrole)sql";
+// Creates the view with its owner and grants. `default_grantees` is the result of that query.
+Statements view_statements(const KeptView& view, const std::string& default_grantees);
 
 }  // namespace syzygy::dropped

@@ -125,6 +125,7 @@ void read_original(const DescriptionFields& fields, Copy& copy) {
   copy.triggers = fields.list("triggers", DescriptionFields::text_of);
   copy.is_fully_described = fields.has("other_policies");
   copy.other_policies = fields.list("other_policies", read_definition);
+  copy.dependent_policies = fields.list("dependent_policies", read_definition);
   copy.replica_identity = fields.text("replica_identity");
   copy.functions = fields.list("functions", read_definition);
   copy.views = fields.list("views", read_view);

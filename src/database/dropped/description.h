@@ -62,7 +62,7 @@ struct KeptKey {
 struct KeptDefinition {
   std::string name;
   std::string text;   // what follows the name and the table in the statement that creates it
-  std::string table;  // of a foreign key that refers to the original from another table
+  std::string table;  // of a foreign key or policy that refers to the original from another table
   bool is_unique = false;
   std::string tree = {};  // a digest of a policy that does not depend on the names of columns
 };
@@ -147,6 +147,7 @@ struct Copy {
   std::vector<KeptDefinition> publications;
   std::vector<KeptMove> moves;
   std::vector<std::string> casts;  // the types that the lost column was converted through, if that was all
+  std::vector<KeptDefinition> dependent_policies;  // of other tables; 0.4.0 did not record them either
 
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;

@@ -19,11 +19,6 @@ namespace {
 
 using migration::sql_name;
 
-// Default privileges would open a new view, and a view is not bound by the row security of its tables.
-constexpr const char* kDefaultGranteesQuery = R"sql(select /* syzygy */ distinct
-  case grantee when 0 then 'PUBLIC' else grantee::regrole::text end
-from pg_default_acl, aclexplode(defaclacl) where defaclobjtype = 'r' and grantee <> defaclrole order by 1)sql";
-
 // The newer release goes on writing until the script runs, so rows may violate the statement by then.
 std::string unless_violated(const std::string& statement, const std::string& instead) {
   return fmt::format(
@@ -55,11 +50,6 @@ struct Differences {
   std::vector<std::string> notes;
 };
 
-std::string create_index(const KeptDefinition& index, const std::string& table, std::string_view how = "") {
-  return fmt::format("CREATE {}INDEX {}{} ON {} {}", index.is_unique ? "UNIQUE " : "", how, sql_name(index.name), table,
-                     index.text);
-}
-
 class Comparison {
  public:
   Comparison(CopySession& session, const std::vector<Copy>& copies, const Copy& copy, const Destination& destination,
@@ -84,7 +74,9 @@ class Comparison {
     for (const KeptDefinition& constraint : copy_.constraints) SYZYGY_TRY(compare_constraint(constraint));
     if (was_dropped_) compare_replication();
     SYZYGY_TRY(compare_triggers());
-    if (was_dropped_) SYZYGY_TRY(compare_views());
+    if (!was_dropped_) return std::move(found_);
+    SYZYGY_TRY(compare_views());
+    for (const KeptDefinition& policy : copy_.dependent_policies) SYZYGY_TRY(compare_dependent_policy(policy));
     return std::move(found_);
   }
 
@@ -253,7 +245,7 @@ class Comparison {
     return {};
   }
 
-  // An identity by index needs that unique index, which is in the script.
+  // An identity by index needs that unique index, which may be in the script.
   void compare_replication() {
     const std::string& identity = copy_.replica_identity;
     const bool is_by_index = identity.starts_with("USING");
@@ -307,15 +299,26 @@ class Comparison {
       if (is_redefined || !others_.empty()) found_.script.push_back("DROP " + view->kind + " IF EXISTS " + view->name);
     }
     const auto grantees = SYZYGY_TRY(session_.read("read the default privileges", kDefaultGranteesQuery));
-    for (const KeptView* view : missing) {
-      found_.script.push_back(fmt::format("CREATE {} {} {}", view->kind, view->name, view->text));
-      if (!grantees.empty()) {
-        found_.script.push_back(fmt::format("REVOKE ALL ON {} FROM {}", view->name,
-                                            join_text(grantees, ", ", [](const db::Row& row) { return row[0]; })));
-      }
-      found_.script.push_back(fmt::format("ALTER {} {} OWNER TO {}", view->kind, view->name, view->owner));
-      add_later(grant_statements(view->grants, "ON " + view->name));
-    }
+    for (const KeptView* view : missing) add_later({view_statements(*view, grantees.front().front())});
+    return {};
+  }
+
+  // It stays out of the script: the other table may have been given other protection since.
+  Result<void> compare_dependent_policy(const KeptDefinition& policy) {
+    const auto is_same = [&](const KeptDefinition& one) {
+      return one.table == policy.table && one.name == policy.name;
+    };
+    if (std::ranges::any_of(live_.dependent_policies, is_same)) return {};
+    const auto namesake = SYZYGY_TRY(
+        session_.read("find a policy", "select from pg_policy where polrelid = to_regclass($1) and polname = $2",
+                      {policy.table, policy.name}));
+    const std::string named = sql_name(policy.name) + " ON " + policy.table;
+    found_.notes.push_back(fmt::format(
+        "The policy {} of table {} depended on {} and has been {}, so roles may see or change other rows than before. "
+        "To recreate the original policy, run this after any script below: {}CREATE POLICY {} {};",
+        policy.name, policy.table, copy_.name_of(destination_.column != nullptr ? destination_.name : ""),
+        namesake.empty() ? "dropped" : "replaced", namesake.empty() ? "" : "DROP POLICY " + named + "; ", named,
+        policy.text));
     return {};
   }
 

@@ -18,6 +18,7 @@
 #include "dropped/differences.h"
 #include "dropped/filler.h"
 #include "dropped/kept_rows.h"
+#include "dropped/new_table.h"
 #include "dropped/protection.h"
 
 namespace syzygy::dropped {
@@ -275,20 +276,14 @@ class TableRestore {
     return statements;
   }
 
-  [[nodiscard]] StatementGroups key_statements() const {
-    const std::string alter = "ALTER TABLE " + sql_;
+  [[nodiscard]] StatementGroups not_null_statements() const {
     std::string required;
     for (const KeptColumn& column : copy_.columns) {
       if (column.not_null)
         append_item(required, ",", " ALTER COLUMN " + migration::sql_name(column.name) + " SET NOT NULL");
     }
     StatementGroups groups;
-    if (!required.empty()) groups.push_back({alter + required});
-    const auto primary =
-        std::ranges::find(copy_.constraints, copy_.key ? copy_.key->primary : "", &KeptDefinition::name);
-    if (primary == copy_.constraints.end()) return groups;
-    const std::string named = name_ == copy_.table ? "CONSTRAINT " + migration::sql_name(primary->name) + " " : "";
-    groups.push_back({alter + " ADD " + named + primary->text});
+    if (!required.empty()) groups.push_back({"ALTER TABLE " + sql_ + required});
     return groups;
   }
 
@@ -298,13 +293,13 @@ class TableRestore {
     creates_schema_ = schema.empty();
     if (creates_schema_) SYZYGY_TRY(session_.execute("create schema " + db::quoted_identifier(copy_.schema)));
     for (const std::string& statement : move_statements()) SYZYGY_TRY(session_.execute(statement));
-    StatementGroups groups = key_statements();
-    groups.push_back({"ALTER TABLE " + sql_ + " OWNER TO " + copy_.owner});
-    SYZYGY_TRY(apply_groups(session_, groups));
+    SYZYGY_TRY(apply_groups(session_, not_null_statements()));
+    SYZYGY_TRY(recreate_keys(session_, copy_, sql_));
+    SYZYGY_TRY(session_.attempt({"ALTER TABLE " + sql_ + " OWNER TO " + copy_.owner}));
 
     const auto owner =
         SYZYGY_TRY(session_.db().query("select relowner::regrole from pg_class where oid = " + table_.oid));
-    groups = grant_statements(copy_.grants, "ON " + sql_);
+    StatementGroups groups = grant_statements(copy_.grants, "ON " + sql_);
     for (const KeptColumn& column : copy_.columns) {
       ColumnPlace place{sql_, owner.front().front(), column.name};
       place.has_sequence = SYZYGY_TRY(has_sequence(session_, column));
@@ -314,7 +309,8 @@ class TableRestore {
     LiveTable published;
     published.sql = sql_;
     groups.push_back(missing_policies(copy_, copy_.policies, published));
-    return apply_groups(session_, groups);
+    SYZYGY_TRY(apply_groups(session_, groups));
+    return name_ == copy_.table && copy_.is_of_dropped_table() ? recreate_own_views(session_, copy_) : db::Sql<void>{};
   }
 
   CopySession& session_;

@@ -54,6 +54,7 @@ select jsonb_build_object(
     where polrelid = source.oid and (p.tableoid, p.oid) in (select * from dependents)),
   'other_policies', (select coalesce(jsonb_agg({policy} order by polname), '[]') from pg_policy p
     where polrelid = source.oid and (p.tableoid, p.oid) not in (select * from dependents)),
+  'dependent_policies', ({dependent policies}),
   'constraints', (select jsonb_agg(jsonb_build_object('name', conname, 'definition', pg_get_constraintdef(k.oid),
       'table', nullif(conrelid, source.oid)::regclass::text) order by contype = 'f', conname)
     from pg_constraint k where contype in ('c', 'f', 'p', 'u', 'x') and (conparentid = 0 or conrelid = source.oid and contype <> 'f')
@@ -91,6 +92,17 @@ select jsonb_agg(jsonb_build_object('name', v.oid::regclass::text, 'bare_name', 
     'definition', concat('WITH (' || array_to_string(v.reloptions, ', ') || ') ', 'AS', rtrim(pg_get_viewdef(v.oid), ';')),
     'owner', v.relowner::regrole::text, 'grants', (select {grants} from (select v.relacl, v.relowner) privileges (acl, owner))) order by depth, v.oid)
 from (select id, max(depth) from readers group by id) ordered (id, depth) join pg_class v on v.oid = id and v.relpersistence <> 't'
+
+--- dependent policies
+-- Those of other tables that a CASCADE drops with the `dependents`, also through views and functions.
+with recursive reached (classid, objid) as (
+  select * from dependents where classid <> 'pg_class'::regclass
+  union select d.classid, d.objid from reached r
+    left join pg_rewrite w on r.classid = 'pg_rewrite'::regclass and w.oid = r.objid and ev_type = '1'
+    join pg_depend d on d.refclassid = case when w.oid is null then r.classid else 'pg_class'::regclass::oid end
+      and d.refobjid = coalesce(ev_class, r.objid) and d.objsubid = 0)
+select jsonb_agg({policy} || jsonb_build_object('table', polrelid::regclass::text) order by polrelid, polname) from pg_policy p
+where polrelid <> source.oid and (p.tableoid, p.oid) in (select * from reached)
 
 --- policy
 -- The description of a row of pg_policy.
