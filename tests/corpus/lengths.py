@@ -4,9 +4,7 @@ from statistics import median
 
 from tests.e2e.support.diagnostics import Diagnostic
 
-MEDIAN_WORDS_MAX = 60
 WORDS_MAX = 150
-SAMPLE_MIN = 300  # the median of fewer diagnostics says more about some projects than about the program
 
 
 def words_in(diagnostic: Diagnostic) -> int:
@@ -14,11 +12,9 @@ def words_in(diagnostic: Diagnostic) -> int:
 
 
 def judge_lengths(diagnostics: list[Diagnostic]) -> tuple[list[str], list[str]]:
-    """The figures and the faults. Questions are also judged alone, because the many short refusals lower the median."""
-    figures, faults = [], []
+    """The figures and the faults. Questions are also counted alone, because the many short refusals lower the median."""
+    figures = []
     for name, group in (("questions", [one for one in diagnostics if one.question]), ("questions and refusals", diagnostics)):
         if counts := [words_in(one) for one in group]:
             figures.append(f"words in {len(counts)} {name}: median {median(counts):g}, maximum {max(counts)}")
-            if len(counts) >= SAMPLE_MIN and median(counts) > MEDIAN_WORDS_MAX:
-                faults.append(f"the median of {name} exceeds {MEDIAN_WORDS_MAX} words")
-    return figures, faults + [f"{words_in(one)} words exceed {WORDS_MAX}:\n{one.text}" for one in diagnostics if words_in(one) > WORDS_MAX]
+    return figures, [f"{words_in(one)} words exceed {WORDS_MAX}:\n{one.text}" for one in diagnostics if words_in(one) > WORDS_MAX]

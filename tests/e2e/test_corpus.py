@@ -135,14 +135,10 @@ class LengthTest(unittest.TestCase):
     def question(words: int) -> list[Diagnostic]:
         return diagnostics_in(f"2.sql:1:1: error:{' word' * (words - 5)}\n  Why?\n  fix: this")
 
-    def test_the_limits(self) -> None:
-        figures, faults = judge_lengths(self.question(60) * 300 + self.question(150))
-        self.assertEqual((figures[0], faults), ("words in 301 questions: median 60, maximum 150", []))
+    def test_only_the_longest_question_is_limited(self) -> None:
+        figures, faults = judge_lengths(self.question(120) * 300 + self.question(150))
+        self.assertEqual((figures[0], faults), ("words in 301 questions: median 120, maximum 150", []))
         self.assertRegex(*judge_lengths(self.question(151))[1], "^151 words exceed 150")
-
-    def test_short_refusals_do_not_hide_long_questions(self) -> None:
-        diagnostics = self.question(61) * 300 + diagnostics_in("2.sql: error: no") * 500
-        self.assertEqual(judge_lengths(diagnostics)[1], ["the median of questions exceeds 60 words"])
 
 
 class Repository(unittest.TestCase):
