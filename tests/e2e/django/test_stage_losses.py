@@ -285,7 +285,6 @@ class StaleCopyTest(unittest.TestCase):
             [(PRE, scratch), early, (POST, m.RunSQL("ALTER TABLE crates DROP scratch"))],
             [(PRE, m.CreateModel("A", [ID]), m.RenameModel("A", "B")), early, (POST, m.DeleteModel("B"))],
             [early, (POST, m.DeleteModel("Report"))],
-            [early, (POST, m.SeparateDatabaseAndState(state_operations=[REMOVE]))],
             [early, (POST, m.RunSQL("ALTER TABLE crates ALTER pounds DROP DEFAULT, ALTER pounds DROP NOT NULL"))],
         ):
             with self.subTest(steps):
@@ -341,6 +340,39 @@ class CastTest(unittest.TestCase):
         }.items():
             self.assertEqual(cast_target(written, False), target)
         self.assertEqual(cast_target("bit(8)", True), "bit(8)")
+
+
+def untrack(*operations):
+    return m.SeparateDatabaseAndState(state_operations=list(operations))
+
+
+class StateOnlyRemovalTest(unittest.TestCase):
+    COPY, LEAVE, DROP = (PRE, m.RunPython(copy)), (PRE, untrack(REMOVE)), (POST, m.RunSQL("ALTER TABLE crates DROP COLUMN pounds"))
+    ANSWER = "# syzygy:ignore-file stale-copy because nothing writes it"
+
+    def test_it_is_asked_about_when_it_leaves_the_models(self):
+        self.assertEqual(warned(self.COPY, self.LEAVE), ["stale-copy"])
+        self.assertEqual(warned((PRE, SCRATCH, m.RunSQL("", state_operations=[REMOVE]))), ["unexplained-drop"])
+        self.assertEqual(warned((PRE, create("Box"), untrack(REMOVE, m.DeleteModel("Crate")))), ["unexplained-drop"])
+        unmanaged = m.AlterModelOptions("Crate", {"managed": False})
+        self.assertEqual(warned((PRE, create("Box"), unmanaged, m.DeleteModel("Crate"))), ["unexplained-drop"])
+        self.assertEqual(warned(self.LEAVE), [])
+
+    def test_it_is_asked_about_once(self):
+        self.assertEqual(warned(self.COPY, self.LEAVE, (PRE, SCRATCH), self.DROP, applied=3), [])
+        self.assertEqual([(one.key[1], one.refuses) for one in asked(self.COPY, self.LEAVE, self.DROP)], [("0004", True)])
+        self.assertEqual(len(asked(self.COPY, (POST, m.SeparateDatabaseAndState([self.DROP[1]], [REMOVE])))), 1)
+        self.assertEqual(asked(self.COPY, (*self.LEAVE, self.ANSWER), self.DROP), [])
+        self.assertEqual(asked(self.COPY, self.LEAVE, (*self.DROP, self.ANSWER)), [])
+
+    def test_what_another_field_or_model_takes_over_has_not_left(self):
+        weight = m.AddField("Crate", "weight", f.IntegerField(null=True, db_column="pounds"))
+        self.assertEqual(warned(self.COPY, (PRE, untrack(REMOVE, weight))), [])
+        self.assertEqual(warned(self.COPY, (PRE, untrack(weight)), self.LEAVE), [])
+        self.assertEqual(warned(self.COPY, (PRE, m.RunSQL("ALTER TABLE crates RENAME pounds TO lbs", state_operations=[REMOVE]))), [])
+        moved = ("billing", PRE, untrack(INITIAL[0]))
+        self.assertEqual(warned(self.COPY, (PRE, untrack(m.DeleteModel("Crate"))), moved), ["rename-content-type"])
+        self.assertEqual(lost(self.LEAVE, (PRE, untrack(weight)), self.COPY, self.DROP, applied=3), [("stale-copy", 4)])
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
+from typing import AbstractSet, Any, Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.operations.fields import FieldOperation
@@ -52,6 +52,7 @@ class Stored:
     is_generated: bool = False
     added: Optional[Place] = None
     dropped: Optional[Place] = None
+    left: Optional[Place] = None  # where the models lost it, while it stayed in the database
 
     @property
     def table(self) -> "Stored":
@@ -68,6 +69,12 @@ class Change(NamedTuple):
     label: str  # for example "field order.note"
     erases: bool = False  # it deletes or overwrites values, and keeps the table or column
     in_block: bool = False
+    leaves: bool = False  # it only leaves the models, which hides its values from new code as a drop does
+
+    def discards_values(self, pending: AbstractSet[Key]) -> bool:
+        """For a drop: whether it is pending, and removes from the database what is there now."""
+        added = self.stored.added or self.stored.table.added
+        return self.at.key in pending and not (self.erases or self.leaves or (added and added.key in pending))
 
 
 class Run(NamedTuple):
@@ -103,6 +110,7 @@ class History:
         self.unique_keys: List[NewKey] = []
         self.foreign_keys: Set[Stored] = set()
         self._tables: Dict[str, Stored] = {}
+        self._departures: List[Change] = []  # of what is in the database, and in no model
         self._created_by: Dict[Label, Optional[Key]] = {}
         self._state, self._order = inference.empty_state(), itertools.count()
         self._real_state = self._state  # while the database operations of a SeparateDatabaseAndState change a copy
@@ -114,6 +122,12 @@ class History:
                     self._read(operation, in_database=True)
                     if isinstance(operation, (migrations.CreateModel, migrations.DeleteModel)) or hasattr(operation, "state_operations"):
                         self._follow_tables()
+                        self._follow_departures()
+
+    @property
+    def state(self) -> ProjectState:
+        """After all migrations."""
+        return self._real_state
 
     @property
     def questionable(self) -> Set[Key]:
@@ -157,9 +171,11 @@ class History:
 
     def _change_model(self, label: Label, operation: Any, in_database: bool) -> None:
         old = self._state.models.get(label)
-        table = self._table(_table_name(old)) if old and has_table(old.options) else None
-        if table and in_database and isinstance(operation, migrations.DeleteModel):
+        table = self._table(table_name(old)) if old and in_database and has_table(old.options) else None
+        if table and isinstance(operation, migrations.DeleteModel):
             self._drop(table)
+        elif old and isinstance(operation, migrations.DeleteModel) and not old.options.get("proxy"):
+            self._leave(self._tables.get(table_name(old)))
         replay(self._state, label[0], operation)
         new_label = (label[0], operation.new_name_lower) if isinstance(operation, migrations.RenameModel) else label
         is_labelled = self._state is self._real_state  # content types follow the state
@@ -171,9 +187,9 @@ class History:
         new = self._state.models.get(new_label)
         if new is None or not has_table(new.options):
             return
-        if table and in_database:
-            self._rename(table, _table_name(new))
-        table = self._table(_table_name(new))
+        if table:
+            self._rename(table, table_name(new))
+        table = self._table(table_name(new))
         table.names.add(new_label[1])
         if is_labelled and table.model in (None, label):
             table.model = new_label
@@ -187,10 +203,12 @@ class History:
         old = self._column_of(model, operation.name) if in_database else None
         if old and isinstance(operation, migrations.RemoveField):
             self._drop(old)
+        elif isinstance(operation, migrations.RemoveField) and operation.name in model.fields:
+            self._leave(self._table(table_name(model)).columns.get(column_name(operation.name, model.fields[operation.name])))
         replay(self._state, model.app_label, operation)
         name = operation.new_name if isinstance(operation, migrations.RenameField) else operation.name
         if old and name in model.fields:
-            self._rename(old, _column_name(name, model.fields[name]))
+            self._rename(old, column_name(name, model.fields[name]))
         new = self._column_of(model, name)
         if new and in_database and isinstance(operation, migrations.AddField):
             self._add(new)
@@ -201,7 +219,7 @@ class History:
         remote = getattr(declared, "remote_field", None)
         if declared is None or getattr(remote, "through", None):
             return None
-        column = self._column(self._table(_table_name(model)), _column_name(name, declared))
+        column = self._column(self._table(table_name(model)), column_name(name, declared))
         column.names.add(name.lower())
         column.field_name, column.is_many = name, bool(declared.many_to_many)
         column.is_generated = bool(getattr(declared, "generated", False))
@@ -212,11 +230,35 @@ class History:
     def _follow_tables(self) -> None:
         """Notes the tables that have passed from one model to another."""
         orphans = [table for table in self._tables.values() if table.model and table.model not in self._state.models]
-        labels = {_table_name(model): label for label, model in self._state.models.items()} if orphans else {}
+        labels = {table_name(model): label for label, model in self._state.models.items()} if orphans else {}
         for table in orphans:
             if table.model and table.name in labels:
                 self.relabels.append(Relabel(self._at, table.model, labels[table.name], self._created_by.get(table.model), is_move=True))
                 table.model = labels[table.name]
+
+    def _leave(self, stored: Optional[Stored]) -> None:
+        """`stored` is None if the database operations have dropped or renamed it."""
+        if stored and stored.table.model:
+            stored.left = self._at
+            self._departures.append(self._change(stored)._replace(leaves=True))
+            self.drops.append(self._departures[-1])
+
+    def _follow_departures(self) -> None:
+        """What another field or model has taken over has not left."""
+        self._departures = [one for one in self._departures if not (one.stored.dropped or one.stored.table.dropped)]
+        for one in [one for one in self._departures if self._is_in_a_model(one.stored)]:
+            one.stored.left = None
+            self._departures.remove(one)
+            self.drops.remove(one)
+
+    def _is_in_a_model(self, stored: Stored) -> bool:
+        for model in self._state.models.values():
+            if stored.is_many and table_name(model) == f"{stored.table.name}_{stored.name}":
+                return True
+            if table_name(model) == stored.table.name and not model.options.get("proxy"):
+                if stored.parent is None or any(column_name(*one) == stored.name for one in model.fields.items()):
+                    return True
+        return False
 
     def _note_unique_keys(self, model: Any, operation: Any) -> None:
         if isinstance(operation, migrations.AlterField):
@@ -232,7 +274,7 @@ class History:
         known = self._known_keys.setdefault((model.app_label, model.name_lower), [])
         known += unique_keys(model)
         if new := [f"({', '.join(sorted(key.fields))})" for key in keys if key not in known]:
-            self.unique_keys.append(NewKey(self._at, self._table(_table_name(model)), f"{model.name_lower} {' and '.join(new)}"))
+            self.unique_keys.append(NewKey(self._at, self._table(table_name(model)), f"{model.name_lower} {' and '.join(new)}"))
 
     # ---- SQL
 
@@ -336,7 +378,7 @@ def history_of(inference: Inference) -> History:
     return History(inference)
 
 
-def _table_name(model: Any) -> str:
+def table_name(model: Any) -> str:
     return _plain(str(model.options.get("db_table") or f"{model.app_label}_{model.name_lower}").rpartition(".")[2])
 
 
@@ -345,10 +387,10 @@ def _related_table(state: ProjectState, label: Label) -> str:
     if model is None:
         return "_".join(label)
     bases = [base for base in model.bases if isinstance(base, str)] if model.options.get("proxy") else []
-    return _related_table(state, resolve_relation(bases[0], model.app_label)) if bases else _table_name(model)
+    return _related_table(state, resolve_relation(bases[0], model.app_label)) if bases else table_name(model)
 
 
-def _column_name(name: str, declared: Any) -> str:
+def column_name(name: str, declared: Any) -> str:
     return _plain(declared.db_column or (f"{name}_id" if declared.is_relation and not declared.many_to_many else name))
 
 

@@ -135,23 +135,42 @@ def _release(inference: Inference, keys: AbstractSet[Key], early: Optional[Abstr
 def _of_drops(history: History, release: Release, keys: AbstractSet[Key], begun: AbstractSet[Key]) -> List[Loss]:
     found: List[Loss] = []
     for drop in history.drops:
-        if drop.at.key in keys and (doubt := doubt_about(drop, release, history)):
-            loss = _explained(drop, doubt, release, drop.at.key in begun)
-            if loss.refuses or not (drop.stored.parent and release.has(drop.stored.parent.dropped)):  # else its table is asked about
+        if drop.at.key in keys and _is_asked_here(drop, release, history) and (doubt := doubt_about(drop, release, history)):
+            loss, table = _explained(drop, doubt, release, drop.at.key in begun), drop.stored.parent
+            if loss.refuses or not (table and release.has(table.left or table.dropped)):  # else its table is asked about
                 found.append(loss)
     return [one._replace(others=tuple(it.operation for it in found if it.key == one.key and it is not one)) for one in found]
+
+
+def _is_asked_here(drop: Change, release: Release, history: History) -> bool:
+    """What leaves the models before its drop is asked about once: when it leaves, unless the drop has the answer or ships with that."""
+    left, dropped = drop.stored.left or drop.stored.table.left, drop.stored.dropped
+    if left is None or drop.erases:
+        return True
+
+    def has_answer(at: Place) -> bool:
+        others = tuple(one.at.operation for one in history.drops if one.at.key == at.key and one.stored is not drop.stored)
+        question = Loss(at.key, at.operation, UNEXPLAINED, "", name=_last_name(drop), others=others)
+        return question.answer_in(Source(release.graph.nodes[at.key])) is not None
+
+    at_drop = dropped is not None and (has_answer(dropped) or (release.has(left) and release.has(dropped) and not has_answer(left)))
+    return at_drop != drop.leaves
+
+
+def _last_name(drop: Change) -> str:
+    return re.split("[ .]", drop.label)[-1]
 
 
 def _explained(drop: Change, doubt: Doubt, release: Release, is_begun: bool) -> Loss:
     places = [run.at for run in doubt.copies] + [one.at for one in doubt.replacements]
     causes = tuple(dict.fromkeys(at.key for at in places if release.has(at)))
-    loss = Loss(drop.at.key, drop.at.operation, UNEXPLAINED, "", causes, name=re.split("[ .]", drop.label)[-1])
-    does = f"{'erases values of' if drop.erases else 'removes'} {drop.label}"
+    loss = Loss(drop.at.key, drop.at.operation, UNEXPLAINED, "", causes, name=_last_name(drop))
+    does = f"{'erases values of' if drop.erases else 'removes'} {drop.label}{' from the models' * drop.leaves}"
     early = [run for run in doubt.copies if release.is_early(run.at.key)]
     certain = [run for run in early if _stops_migrate(run, drop, release)]
     named = [run for run in doubt.copies if names(run, drop.stored)]
     late = [run for run in named if run not in early]
-    waiting = [] if is_begun or drop.erases else [run for run in late if _is_overtaken(run.at, drop.at, release)]
+    waiting = [] if is_begun or drop.erases or drop.leaves else [run for run in late if _is_overtaken(run.at, drop.at, release)]
     loss = loss._replace(has_late_copy=bool(late))
     if certain or (not waiting and len(late) < len(named)):
         run = max(reversed(certain or early), key=named.__contains__)
@@ -170,7 +189,8 @@ def _explained(drop: Change, doubt: Doubt, release: Release, is_begun: bool) -> 
 
 def _stops_migrate(run: Run, drop: Change, release: Release) -> bool:
     """For pre-deploy code. This must not grow: an upgrade of the client must not stop a release that is merged."""
-    if drop.erases or drop.in_block or not release.has(run.at) or not isinstance(run.operation, (migrations.RunPython, migrations.RunSQL)):
+    is_plain_drop = not (drop.erases or drop.in_block or drop.leaves)
+    if not is_plain_drop or not release.has(run.at) or not isinstance(run.operation, (migrations.RunPython, migrations.RunSQL)):
         return False
     is_plausible = names(run, drop.stored) or (run.at.key[0] == drop.at.key[0] and run.code.reach is not Reach.NOTHING)
     return is_plausible and run.at.key in release.graph.forwards_plan(drop.at.key)
