@@ -1,6 +1,7 @@
 """The management commands of other apps that ours would hide. Django takes each command from the first installed app that has it."""
 
 import os
+from argparse import ArgumentError
 from importlib import import_module
 from typing import Any, List, Optional
 
@@ -40,19 +41,40 @@ def _hidden(name: str) -> List[str]:
     return [app.name for app in apps.get_app_configs() if app.name != APP and name in find_commands(os.path.join(app.path, "management"))]
 
 
-def migrate_command(ours: Any) -> Any:
-    """The class that `manage.py migrate` runs: it includes the command that Django would use without this app."""
-    hidden = _hidden("migrate")
-    if not hidden or hidden[0] in _BUILT_ON:
-        return ours
-    theirs = command_class(hidden[0], "migrate")
+def _chained(name: str) -> Optional[str]:
+    """The app whose command Django would use without this app, unless ours is built on it."""
+    hidden = _hidden(name)
+    return hidden[0] if hidden and hidden[0] not in _BUILT_ON else None
+
+
+def _combined(name: str, ours: Any) -> Any:
+    """A class that also includes the chained command. None if that does not extend Django's."""
+    app = _chained(name)
+    theirs = command_class(app, name) if app else ours
     if issubclass(theirs, ours):
         return theirs
     if issubclass(ours, theirs):  # it only re-exports one of our bases
         return ours
-    if issubclass(theirs, django_migrate.Command):  # its super().handle() then reaches ours
+    if issubclass(theirs, command_class("django.core", name)):  # its super().handle() then reaches ours
         return type("Command", (theirs, ours), {"__module__": theirs.__module__})
-    return _refusing_our_options(hidden[0], theirs)
+    return None
+
+
+def migrate_command(ours: Any) -> Any:
+    """The class that `manage.py migrate` runs."""
+    app = _chained("migrate") or APP
+    return _combined("migrate", ours) or _refusing_our_options(app, command_class(app, "migrate"))
+
+
+def makemigrations_command(ours: Any) -> Any:
+    """The class that `manage.py makemigrations` runs. A command that cannot be combined with ours stays hidden, and ``check`` says so."""
+    combined = _combined("makemigrations", ours) or ours
+    try:
+        if combined is not ours:
+            combined().create_parser("", "makemigrations")
+    except ArgumentError:  # both have an option of the same name
+        return ours
+    return combined
 
 
 def _refusing_our_options(app: str, theirs: Any) -> Any:
@@ -76,8 +98,7 @@ def _refusing_our_options(app: str, theirs: Any) -> Any:
 
 def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
     found = []
-    migrate = _hidden("migrate")
-    chained = migrate[0] if migrate and migrate[0] not in _BUILT_ON else None
+    chained = _chained("migrate")
     configured = hasattr(settings, ROUNDS) or os.environ.get("SYZYGY_TARGET")
     if chained and configured and not issubclass(command_class(chained, "migrate"), django_migrate.Command):
         found.append(
@@ -90,7 +111,7 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
         )
     for name in ("migrate", "makemigrations"):
         for app in _hidden(name):
-            if app not in _BUILT_ON and not _is_included(app, name, chained):
+            if app not in _BUILT_ON and not _is_included(app, name):
                 found.append(
                     checks.Warning(
                         f'The {name} command of "{app}" is hidden by that of "{APP}", and does not run.',
@@ -102,6 +123,6 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
     return found
 
 
-def _is_included(app: str, name: str, chained: Optional[str]) -> bool:
-    running = [APP, chained] if name == "migrate" and chained else [APP]
-    return any(issubclass(command_class(one, name), command_class(app, name)) for one in running)
+def _is_included(app: str, name: str) -> bool:
+    ours, theirs = command_class(APP, name), command_class(app, name)
+    return issubclass(ours, theirs) or isinstance(ours(), theirs)

@@ -3,7 +3,7 @@
 import os
 import socket
 import time
-from typing import Any, Dict, Mapping, Optional, Tuple
+from typing import Any, Callable, Dict, Mapping, Optional, Tuple
 
 from . import rules
 from .daemon import Daemon, Message, printable, segment
@@ -91,11 +91,16 @@ def _insist(link: Settings, path: str, body: Optional[Message], what: str) -> Tu
     return daemon.insist(path, body, what, lambda: until)
 
 
-def refuse_incompatible(link: Settings, target: str, release: str, manifest: Message) -> None:
-    """Raises RoundEnded if the release cannot run on the schema, and Trouble or SyzygyError if the daemon cannot tell."""
+def refuse_incompatible(link: Settings, target: str, release: str, manifest: Message, hints: Callable[[str], str] = lambda _: "") -> None:
+    """Raises RoundEnded if the release cannot run on the schema, and Trouble or SyzygyError if the daemon cannot tell.
+
+    `hints` gives the lines to append for the migration that is the cause.
+    """
     body = {"release": release, "manifest": manifest}
     _, answer = Daemon(link).ask(f"/v1/targets/{segment(target)}/check-release", body)
     found = answer.get("compatibility") or {}
     if found.get("kind") in INCOMPATIBLE:
         step = printable(str(found.get("step", "")))
-        raise RoundEnded(f"do not deploy: {printable(str(found.get('text', '')))}. Deploy a release that contains {step}", rules.EXIT_PLAN)
+        raise RoundEnded(
+            f"do not deploy: {printable(str(found.get('text', '')))}. Deploy a release that contains {step}{hints(step)}", rules.EXIT_PLAN
+        )

@@ -12,6 +12,7 @@
 #include "dropped/copies.h"
 #include "migration/source/step_identity.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/repair/django_step.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
@@ -45,23 +46,36 @@ std::string forecast_text(const dropped::RestoreForecast& forecast, bool is_colu
   return text;
 }
 
-// nullopt if Syzygy's history does not say, as for Django without a daemon.
-std::optional<bool> is_still_applied(const Context& context, const dropped::Copy& copy) {
+// What the database's history says about the migration that made a copy.
+struct CopyOrigin {
+  std::optional<bool> is_applied;  // nullopt if Syzygy's history does not say, as for Django without a daemon
+  bool is_of_django = false;
+};
+
+CopyOrigin origin_of_copy(const Context& context, const dropped::Copy& copy) {
   db::TargetOptions options = target_options(context);
   options.application = copy.application;
   const auto target = applier::open_target(context.config.database, options);
   const auto snapshot = target ? (*target)->snapshot() : std::unexpected(target.error());
-  if (!snapshot || !snapshot->prepared) return std::nullopt;
-  return std::ranges::any_of(
-      snapshot->applied, [&](const history::AppliedRow& row) { return same_id(row.step.id, StepId{copy.migration}); });
+  if (!snapshot) return {};
+  const StepId id{copy.migration};
+  const bool is_listed =
+      std::ranges::any_of(snapshot->applied, [&](const history::AppliedRow& row) { return same_id(row.step.id, id); });
+  return {snapshot->prepared ? std::optional(is_listed) : std::nullopt, is_django_step(*snapshot, id)};
 }
 
 std::vector<std::string> advice_after(const Context& context, const dropped::Copy& copy,
                                       const DroppedOptions& options) {
   if (copy.by_revert || !options.as.empty()) return {};
   const std::string id = escape_controls(migration::migration_id(StepId{copy.migration}).value);
-  const std::optional<bool> applied = is_still_applied(context, copy);
+  const auto [applied, is_of_django] = origin_of_copy(context, copy);
   const migration::CommandFlags flags = command_flags(context.config);
+  const std::string take_back = "put the field or model back, and run: python manage.py makemigrations --take-back";
+  if (is_of_django && copy.loss == "drop" && options.into_existing && applied != false) {
+    return {"If you have not yet taken back the removal in " + id + ", or have only reverted it, " + take_back,
+            std::string("Deploy the release that takes the removal back, and then run: python manage.py migrate") +
+                (applied.has_value() ? " --deployed" : "")};
+  }
   if (applied == false || (!applied && options.into_existing)) {
     return {"Migration " + id +
                 " is pending again if it was reverted, and would destroy these values once more. Keep the gate paused, "
@@ -71,8 +85,9 @@ std::vector<std::string> advice_after(const Context& context, const dropped::Cop
   }
   if (copy.loss != "drop") return {};
   return {"The history still lists migration " + id +
-              " as applied, so other databases lack what was restored here. To "
-              "keep it, add a migration that creates it with IF NOT EXISTS.",
+              " as applied, so other databases lack what was restored here. To keep it, " +
+              (is_of_django ? "leave that migration in the next release, " + take_back
+                            : "add a migration that creates it with IF NOT EXISTS."),
           "syzygy run and can-deploy refuse a release from before " + id +
               ". Once it can use this schema, declare that: " +
               migration::suggest(migration::suggested::kPresence, flags,

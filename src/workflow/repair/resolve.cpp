@@ -7,6 +7,7 @@
 #include "base/shell.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/repair/django_step.h"
 #include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
 
@@ -111,11 +112,10 @@ Result<std::vector<history::KnownStep>> directory_for(const Config& config, cons
   return history::known_steps(directory);
 }
 
-// Django reads only its own table, so it would run a step again that is recorded here. Its IDs are APP.NAME.
+// Django reads only its own table, so it would run a step again that is recorded here.
 Result<void> check_not_of_django(const history::Snapshot& snapshot, const Step& step) {
   const std::string& id = step.id.value;
-  const bool names_app = id.contains('.') && id.find_first_of("0123456789") != 0;
-  if (!names_app || std::ranges::count(snapshot.foreign, "Django", &history::ForeignHistory::tool) == 0) return {};
+  if (!is_django_step(snapshot, step.id)) return {};
   return failure(ErrorCode::kInvalidArgument, "DJANGO_STEP",
                  sanitize_line(id) + " must also be recorded in Django's history; instead, run: python manage.py " +
                      "syzygyresolve " + for_shell(sanitize_line(id)) + " --as succeeded");

@@ -277,7 +277,7 @@ class OracleTest(unittest.TestCase):
             shop.write("shop/management/commands/makemigrations.py", OWN_COMMAND.replace("migrate", "makemigrations"))
             code = shop.migrate(PARTIES[0], "--branch", "north", *(["--vote"] if shop.apps else []), quorum=0).wait()
             self.assertEqual("elected" in shop.said(), bool(shop.apps))
-            self.assertEqual(re.findall(r'W004\) The (\w+) command of "shop"', shop.said()), ["makemigrations"] if shop.apps else [])
+            self.assertEqual(re.findall(r'W004\) The (\w+) command of "shop"', shop.said()), [])
             return code
 
         self.assertEqual(self.compare({"0002_add": python("add")}, run).calls, ["before north", "add", "after"])

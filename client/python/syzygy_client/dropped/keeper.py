@@ -2,7 +2,7 @@
 
 import shlex
 from contextlib import nullcontext, suppress
-from typing import Any, Callable, Iterator, List, Mapping, Optional, Tuple, Type
+from typing import Any, Callable, Iterator, List, Mapping, Optional, Sequence, Tuple, Type
 
 from django.core.management.base import BaseCommand
 from django.db import DatabaseError, InterfaceError, connections, migrations
@@ -19,9 +19,12 @@ from ..lint.sql import flat
 from ..online.migration import Online
 from ..online.step import Kind
 from ..online.steps_file import load
+from ..operations import CreateIfMissing
 from ..recovery import command as manage_command
 from ..settings import RoundSettings
+from ..stages.config import enabled
 from ..stages.inference import Inference, Origin
+from ..take_back.advice import TAKE_BACK
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
@@ -121,17 +124,56 @@ class Keeper:
         copies.finish(fence)
 
     def mention_restores(self, reverted: Any) -> None:
-        found: List[Restorable] = []
-        with suppress(DatabaseError, InterfaceError):  # the revert has committed
-            if self._has_store() and not self._options.get("fake"):
-                with self._store.transaction():
-                    found = self._store.restorable(str(reverted))
-        for name, _, is_computed in found:
+        for name, _, is_computed in self._restorable([str(reverted)]):
             how = "--as NEW_NAME" if is_computed else "--into-existing"
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
-                f"syzygy dropped restore {shlex.quote(printable(name))} {how} --database URL{self._target_flag()}"
+                + self._restore_command(name, how)
             )
+
+    def mention_created(self, operations: Sequence[CreateIfMissing]) -> None:
+        """Says how to fill the tables and columns that these operations have created."""
+        created = [name for one in operations for name in one.created]
+        kept = [one.name for one in self._restorable(sorted({name for one in operations if one.created for name in one.removed_by}))]
+        for name in created:
+            copies = [copy for copy in kept if f".{name}." in f".{copy}."]  # a copy's name may have a schema, or a column of the table
+            for copy in copies:
+                self._warn(
+                    f"{printable(copy)} had been dropped, and was created again without its values. Before you deploy, restore them: "
+                    + self._restore_command(copy, "--into-existing")
+                )
+            if not copies:
+                self._warn(
+                    f"{name} had been dropped, and was created again without its values. No copy of them was found, so restore them from "
+                    "a backup before you deploy"
+                )
+
+    def hints_for_lacking(self, step: str) -> str:
+        """The lines to append to the refusal of a release that lacks this applied migration."""
+        restores = (
+            f"\nhint: To bring back {printable(one.name)} for this release, run: {self._restore_command(one.name)}"
+            for one in self._restorable([step])
+            if not one.is_computed
+        )
+        return (
+            "".join(restores)
+            + (
+                f"\nhint: If {step} removed a field or model by mistake, keep that migration in the next release, put the field or model "
+                f"back, and run: {TAKE_BACK}"
+            )
+            * enabled()
+        )
+
+    def _restorable(self, names: Sequence[str]) -> List[Restorable]:
+        """By these migrations. It never fails, because it serves messages about work that is done."""
+        with suppress(DatabaseError, InterfaceError):
+            if names and self._has_store() and not self._options.get("fake"):
+                with self._store.transaction():
+                    return sorted((one for name in names for one in self._store.restorable(name)), key=lambda one: one.is_column)
+        return []
+
+    def _restore_command(self, name: str, *flags: str) -> str:
+        return " ".join(["syzygy dropped restore", shlex.quote(printable(name)), *flags, "--database URL"]) + self._target_flag()
 
     def advise_on_revert(self, is_pre_deploy: bool) -> None:
         """Before a revert with regions, once. It never fails."""

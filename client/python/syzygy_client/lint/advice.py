@@ -20,7 +20,7 @@ _FOREIGN_KEY = (
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (RunPython, atomic = False), switch reads to the new field, then remove the old one."
-BATCHES = "In a migration with atomic = False, use RunPython with a loop that changes a few thousand rows at a time, or use a separate management command."
+BATCHES = "In a migration with atomic = False, use RunPython with a loop that changes a few thousand rows at a time, or use a separate management command. Keep the stage; each batch commits separately."
 
 INSTEAD: Dict[str, str] = {
     "create-index": f"{_CONCURRENTLY}AddIndexConcurrently. For a field's db_index=True: Meta.indexes instead.",
@@ -71,7 +71,8 @@ INSTEAD: Dict[str, str] = {
     "rewrite-type": _RETYPE,
     "volatile-default": "Add the field with null=True, fill the rows in batches (RunPython, atomic = False), then AlterField.",
     "update-everything": BATCHES,
-    "stale-fill": "Fill the column in a post-deploy migration, when no old code writes to the table.",
+    "stale-fill": "Fill the column in a post-deploy migration, when no old code writes to the table. That also overwrites what new code has written, including its NULLs.",
+    "late-update": "Add a WHERE that matches only the rows of old code, or run the UPDATE before the deployment.",
     "not-in-transaction": "Set atomic = False in the migration.",
     "transaction-control": "Set atomic = False in the migration, or remove BEGIN and COMMIT from its SQL.",
     "stage-ambiguous": "Split the migration, set stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in it, or use MIGRATION_STAGES_OVERRIDE.",
@@ -118,6 +119,7 @@ OWN: Dict[str, Rule] = {
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),
     "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
+    "stage-order": Rule("cannot work", "error", "migrate --pre-deploy refuses such a release.", ""),
     "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Review the operation manually."),
     "bad-ignore": Rule("cannot work", "error", "A suppression without a reason has no effect.", "# syzygy:ignore RULE because …"),
     "unused-ignore": Rule("cannot work", "note", "It could hide a future finding on this line.", "Remove the comment, or move it to the operation it is for."),

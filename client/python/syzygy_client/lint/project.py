@@ -25,6 +25,7 @@ from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
 from ..stages.inference import Inference, Origin
 from ..stages.losses import Loss, of_release, of_unknown_releases
+from ..stages.order import misordered, order_advice
 from ..stages.verdict import Kind
 from .advice import INSTEAD, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
@@ -103,6 +104,7 @@ class Project:
             self._judge_operations(report, {key: stages[key] for key in wanted})
         for key in wanted:
             self._look_at_python(report, key, written[key])
+        self._judge_order(report, wanted)
         losses = [(one, one.answer_in(self.source(one.key))) for one in self._losses(wanted)]
         for ignore in (answer for _, answer in losses if answer):
             ignore.used = True
@@ -373,11 +375,21 @@ class Project:
         """Only the migrations of a branch, or the unapplied ones, are known to ship together. Others may have shipped long ago."""
         return bool(self.options.get("git_commit_id") or self.options.get("unapplied_migrations"))
 
+    def _without_squashes(self, wanted: Set[Key]) -> Set[Key]:
+        """A branch's squashed migration repeats earlier releases."""
+        return {key for key in wanted if not (self.options.get("git_commit_id") and self.loader.graph.nodes[key].replaces)}
+
+    def _judge_order(self, report: Report, wanted: Set[Key]) -> None:
+        if self.inference is None or not self._is_release:
+            return
+        for key, blocker in misordered(self.inference, self._without_squashes(wanted)):
+            message = f"the migration is pre-deploy, but must run after {'.'.join(blocker)}, which is post-deploy"
+            self._add(report, key, "stage-order", message).safe = order_advice(self.inference, key, blocker, wanted).text
+
     def _losses(self, wanted: Set[Key]) -> List[Loss]:
         if self.inference is None:
             return []
-        if self.options.get("git_commit_id"):  # a branch's squashed migration repeats earlier releases
-            wanted = {key for key in wanted if not self.loader.graph.nodes[key].replaces}
+        wanted = self._without_squashes(wanted)
         return of_release(self.inference, wanted) if self._is_release else of_unknown_releases(self.inference, wanted)
 
     def _add_loss(self, report: Report, loss: Loss, answer: Optional[Ignore]) -> None:

@@ -30,6 +30,7 @@ from ..kept_removals import restoring_removals
 from ..large_tables import warning_about_large_tables
 from ..manifest import manifest_of
 from ..online.executor import with_online_steps
+from ..operations import CreateIfMissing
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from ..progress import Progress
 from ..protection import protecting_rows
@@ -37,7 +38,8 @@ from ..recovery import interruption_text
 from ..release_check import record_release
 from ..settings import DURATION_MAX, RoundSettings, duration_of
 from ..stages import config as stage_config
-from ..stages.planning import AmbiguousPlan, pending_stages, pre_deploy_executor, step_stages
+from ..stages.planning import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
+from ..take_back.postponed import skipping_finished
 
 STAGED = apps.is_installed("syzygy")
 if STAGED:
@@ -69,7 +71,7 @@ def is_pre_deploy(options: Mapping[str, Any]) -> bool:
 
 def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
     """Adds online steps, and the checks for migrations that would lose data or block the application for long."""
-    base = with_online_steps(base, verifies=not (options.get("fake") or options.get("wait")))
+    base = with_online_steps(skipping_finished(base), verifies=not (options.get("fake") or options.get("wait")))
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
     return warning_about_large_tables(
@@ -168,11 +170,18 @@ class Migrate:
         except AmbiguousPlan as error:
             with suppress(DatabaseError):  # as after an interrupted first deployment
                 self.refuse_interrupted()
-            if not self.rounds.regions and "hold" not in voting(self.options):
+            if isinstance(error, DropsValues) or (not self.rounds.regions and "hold" not in voting(self.options)):
                 raise
             downtime = recovery.command(self.options, "migrate", "--ignore-gate")  # plain migrate would wait for votes or the hold
             raise AmbiguousPlan(f"{error}\nhint: To apply both stages while no old code is running, run: {downtime}") from None
         except SyzygyError as error:
+            takes_back = any(isinstance(one, CreateIfMissing) for migration, _ in self.planned for one in migration.operations)
+            if takes_back and isinstance(error, Refused) and error.reason == "STEP_ID_IN_USE":  # the daemon would have it renumbered
+                raise RoundEnded(
+                    "a round cannot take a removal back while the release that has it is deployed; nothing was applied\n"
+                    f"hint: Run this in one region, and then rerun your command: {recovery.command(self.options, 'migrate', '--pre-deploy')}",
+                    error.code,
+                ) from None
             is_misbound = isinstance(error, NameDiffers) or (isinstance(error, Refused) and error.reason == "TARGET_MISMATCH")
             if is_misbound and self.commits_ddl:
                 hint = f"On MySQL and MariaDB, rebind with this instead: {recovery.command(self.options, 'syzygyrebind')}"
@@ -228,7 +237,7 @@ class Migrate:
         manifest = self.manifest() if self.loader is not None else None
         try:
             if manifest is not None:
-                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest)
+                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest, self.keeper.hints_for_lacking)
         except (Trouble, Refused) as error:
             self.warn(f"could not check that this release can run on the schema: {error}")
 

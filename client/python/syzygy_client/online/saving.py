@@ -41,7 +41,7 @@ def add_comments(path: str, comments: Sequence[str]) -> None:
     """Above the migration's class."""
 
     def with_comments(source: str) -> str:
-        lines, line = source.split("\n"), _class_of(source).lineno - 1
+        lines, line = source.split("\n"), class_of(source).lineno - 1
         return "\n".join([*lines[:line], *(f"# {text}" for text in comments), *lines[line:]])
 
     edit_text(path, with_comments)
@@ -60,14 +60,14 @@ def warnings(migration: Any, planned: Planned) -> Iterator[str]:
         yield f"{migration} still {'; it '.join(lock.message for lock in errors)}.{details}\nhint: For advice, run: manage.py syzygylint {migration}"
 
 
-def _class_of(source: str) -> ast.ClassDef:
+def class_of(source: str) -> ast.ClassDef:
     return next(node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and node.name == "Migration")
 
 
 def _with_attributes(source: str, attributes: Mapping[str, Optional[str]]) -> str:
     """An attribute keeps its line. A new one goes after those that are there, or first."""
     for name, value in attributes.items():
-        lines, node = source.split("\n"), _class_of(source)
+        lines, node = source.split("\n"), class_of(source)
         written = [] if value is None else [f"{' ' * node.body[0].col_offset}{name} = {json.dumps(value, ensure_ascii=False)}"]
         own = next((one for one in node.body if assigned_name(one) == name), None)
         if own is None:
@@ -83,7 +83,7 @@ def _with_attributes(source: str, attributes: Mapping[str, Optional[str]]) -> st
 def _with_dependencies(source: str, keys: Sequence[Tuple[str, str]]) -> str:
     """They go first, so that a comma or a comment after the last one does not matter."""
     entries = [f"({json.dumps(app)}, {json.dumps(name, ensure_ascii=False)})," for app, name in keys]
-    value = next((getattr(one, "value", None) for one in _class_of(source).body if assigned_name(one) == "dependencies"), None)
+    value = next((getattr(one, "value", None) for one in class_of(source).body if assigned_name(one) == "dependencies"), None)
     if not (isinstance(value, ast.List) and value.elts):
         raise Refused(f"its steps need another order. Add to its dependencies: {' '.join(entries)} and rerun this command")
     lines, first = source.split("\n"), value.elts[0]
@@ -98,7 +98,7 @@ def _with_base(source: str) -> str:
     """Derives the class from Online if it has steps or finishes some, and otherwise not."""
     source = re.sub(r"(?m)^(class Migration\(\s*)Online,\s*", r"\1", source)
     source = source.replace(f"\n\n{_IMPORT}", "\n").replace(_IMPORT, "")
-    node = _class_of(source)
+    node = class_of(source)
     if not any(assigned_name(one) in ("steps", "finishes") for one in node.body):
         return source
     imports = [one for one in ast.parse(source).body if isinstance(one, (ast.Import, ast.ImportFrom)) and one.lineno < node.lineno]

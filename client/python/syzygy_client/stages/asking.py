@@ -28,8 +28,7 @@ class Interview:
 
         The migrations that the developer's database lacks probably ship with the new ones. But it may be outdated, so both cases count.
         """
-        by_key = {(one.app_label, one.name): one for one in new}
-        inference = Inference(self._loader_with(by_key), self._connection)
+        by_key, inference = {(one.app_label, one.name): one for one in new}, self.inference_with(new)
         applied = applied_in(self._connection)
         unapplied = set(inference.graph.nodes) - applied if applied else set()
         found: Dict[Tuple[Key, int, str], Loss] = {}
@@ -94,7 +93,9 @@ class Interview:
             self._prompts = None
             return 1
 
-    def _loader_with(self, new: Dict[Key, Any]) -> MigrationLoader:
+    def inference_with(self, migrations: List[Any]) -> Inference:
+        """For the existing migrations and these."""
+        new = {(one.app_label, one.name): one for one in migrations}
         loader = MigrationLoader(None, ignore_no_migrations=True)
         for key, migration in new.items():
             loader.graph.add_node(key, migration)
@@ -104,4 +105,4 @@ class Interview:
             for parent in map(tuple, migration.dependencies):
                 if parent in loader.graph.nodes:  # not a swappable dependency or "__first__", which concern other apps
                     loader.graph.add_dependency(migration, key, parent)
-        return loader
+        return Inference(loader, self._connection)

@@ -1,9 +1,10 @@
 """The system check that reports migrations that cannot ship. ``manage.py check --tag migrations`` runs it alone. It needs SYZYGY_STAGES.
 
 Migrations from before ``makemigrations`` wrote stages are only required to have one: they are probably applied. The database is queried only
-if a recent migration depends on a post-deploy one, may lose data, adds a unique key, or has stale steps.
+if a migration has no stage, or a recent one depends on a post-deploy one, may lose data, adds a unique key, or has stale steps.
 """
 
+import json
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any, Dict, Iterable, Iterator, List, Optional, Sequence, Set
@@ -19,14 +20,16 @@ from ..online.binding import RECENT_MIGRATIONS, stale_steps
 from ..online.in_tests import is_test_database
 from ..online.migration import verify
 from ..online.steps_file import StepsError
-from .config import ACCEPTED, AFTER, Key, enabled, is_third_party
+from .config import ACCEPTED, AFTER, Key, enabled, is_third_party, number_of
 from .findings import review_each
 from .history import history_of
 from .inference import GENERATED, QUESTION, Inference, remedy
 from .losses import LATE_COPY, losses, of_unknown_releases, unanswered
+from .order import keeping_values, order_advice
 from .verdict import Kind
 from .waiting import deferred
 
+_NO_STAGE = "syzygy_client.E100"
 _only_settings: ContextVar[bool] = ContextVar("only_settings", default=False)
 
 
@@ -54,10 +57,6 @@ def objections(loader: Any, connection: Any, program: str, key: Key) -> List[che
     return [*_without_stage(inference, {key}), *_with_findings(inference, {key}), *_behind_post_deploy(inference, {key}), *asked]
 
 
-def order_hint(blocker: Key) -> str:
-    return f"Ship {'.'.join(blocker)} in an earlier release, and finish its post-deploy stage first."
-
-
 def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMessage]:
     try:
         loader = MigrationLoader(None, ignore_no_migrations=True)
@@ -73,11 +72,10 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
     if not _only_settings.get():
         keys = {key for key in keys if not loader.graph.nodes[key].replaces}  # a squash spans releases, so no stage can fit it
         judged = keys & _written_with_stages(inference)
-        yield from _without_stage(inference, keys)
+        yield from _summarized(inference, keys - judged, [*_without_stage(inference, keys), *_losing_data(inference, keys)])
         yield from _with_stale_steps(inference, keys)
         yield from _with_findings(inference, judged)
         yield from _behind_post_deploy(inference, judged)
-        yield from _losing_data(inference, keys)
     known = {*loader.migrated_apps, *(".".join(key) for key in loader.disk_migrations)}
     entries: Dict[str, Iterable[str]] = {**inference.config.stages, AFTER: inference.config.after, ACCEPTED: inference.config.accepted}
     for setting, names in entries.items():
@@ -97,6 +95,32 @@ def _written_with_stages(inference: Inference) -> Set[Key]:
     return {key for key in found if not is_third_party(key[0])}
 
 
+def _summarized(inference: Inference, older: Set[Key], messages: List[checks.CheckMessage]) -> List[checks.CheckMessage]:
+    """Replaces the messages about the history from before the installation by one, with the smallest setting that ends them."""
+    history = {".".join(key): key for key in older if key[0] not in inference.config.after and number_of(key[1]) is not None}
+    if any(one.id == _NO_STAGE and one.obj in history for one in messages) and (applied := applied_in(inference.connection)):
+        history = {name: key for name, key in history.items() if key in applied}
+    errors = [one for one in messages if one.id == _NO_STAGE and one.obj in history]
+    if not errors:
+        return messages
+    after = dict(inference.config.after)
+    for app, name in (history[one.obj] for one in messages if one.obj in history):
+        after[app] = max(after.get(app, 0), number_of(name) or 0)
+    setting = (
+        "The setting must cover only migrations that production has applied: migrate --pre-deploy runs those that it covers, even a "
+        f"removal.\n{AFTER} = {json.dumps({app: f'{number:04}' for app, number in sorted(after.items())})}"
+    )
+    if len(errors) == 1:  # it may as well be new
+        summary = checks.Error(errors[0].msg, f"{errors[0].hint} {setting}", errors[0].obj, _NO_STAGE)
+    else:
+        summary = checks.Error(
+            f"{len(errors)} existing migrations have no stage, such as {errors[-1].obj}. Those that are deployed need none.",
+            f"Add the line below to your settings, with a lower number for an app whose migrations are not all deployed. {setting}",
+            id=_NO_STAGE,
+        )
+    return [summary, *(one for one in messages if one.obj not in history)]
+
+
 def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
     for key in sorted(keys):
         verdict = inference.verdict(key)
@@ -110,7 +134,7 @@ def _without_stage(inference: Inference, keys: Set[Key]) -> Iterator[checks.Chec
             yield checks.Warning(message, hint=hint, obj=name, id="syzygy_client.W104")
         else:
             hint = f"{hint} To exempt migrations that every database has applied, set {AFTER}."
-            yield checks.Error(message, hint=hint, obj=name, id="syzygy_client.E100")
+            yield checks.Error(message, hint=hint, obj=name, id=_NO_STAGE)
 
 
 def _with_findings(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
@@ -146,12 +170,15 @@ def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks
     for key, blocker in sorted(pair for pair in pairs if pair[1] not in applied):
         message = f"This pre-deploy migration must run after {'.'.join(blocker)}, which is post-deploy"
         if any(app == blocker[0] for app, _ in applied):
-            hint = f"{order_hint(blocker)} On a development database, run migrate."
+            advice = order_advice(inference, key, blocker, set(graph.nodes) - applied)
+            hint = advice.text if advice.is_specific else f"{advice.text} On a development database, run migrate."
             yield checks.Error(f"{message} and is not applied.", hint, ".".join(key), "syzygy_client.E103")
         else:
-            hint = (
-                f'{order_hint(blocker)} Once every database has applied it, set {AFTER}["{blocker[0]}"] = "{blocker[1].partition("_")[0]}".'
-            )
+            advice, setting = order_advice(inference, key, blocker), f'{AFTER}["{blocker[0]}"] = "{blocker[1].partition("_")[0]}"'
+            if advice.is_specific:
+                hint = f"If every database has already applied {'.'.join(blocker)}, set {setting}. Otherwise: {advice.text}"
+            else:
+                hint = f"{advice.text} Once every database has applied it, set {setting}."
             yield checks.Warning(f"{message}.", hint, ".".join(key), "syzygy_client.W103")
 
 
@@ -168,7 +195,7 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
         if loss.key in own:
             is_error = loss.refuses and loss.rule != LATE_COPY  # that one only has to wait, so it must not stop other commands
             level, name = (checks.Error, "syzygy_client.E106") if is_error else (checks.Warning, "syzygy_client.W107")
-            hint = f"{loss.hint()} On a development database, run migrate."
+            hint = keeping_values(inference, {loss.key}) or f"{loss.hint()} On a development database, run migrate."
             yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), name)
     for loss in unanswered(inference, of_unknown_releases(inference, {key for key in recent if key[0] not in in_use})):
         hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'

@@ -63,7 +63,7 @@ class Config:
         }
         self.after: Dict[str, int] = {}
         for app, name in _dictionary(AFTER).items():
-            number = _number(str(name))
+            number = number_of(str(name))
             if number is None:
                 raise ConfigurationError(f'{AFTER}["{app}"] must be the number of a migration, such as "0042", not {name!r}')
             self.after[app] = number
@@ -78,7 +78,7 @@ class Config:
         return self._entry(OVERRIDE, key) or (pre(f"is covered by {AFTER}") if self.is_historical(key) else None)
 
     def is_historical(self, key: Key) -> bool:
-        number = _number(key[1])
+        number = number_of(key[1])
         return number is not None and number <= self.after.get(key[0], -1)
 
     def fallback(self, key: Key) -> Optional[Verdict]:
@@ -101,7 +101,7 @@ def _dictionary(setting: str) -> Dict[str, Any]:
     return value
 
 
-def _number(name: str) -> Optional[int]:
+def number_of(name: str) -> Optional[int]:
     """A squashed migration counts as the last one that it replaces."""
     match = re.search(r"_squashed_(\d+)", name) or re.match(r"(\d+)", name)
     return int(match.group(1)) if match else None

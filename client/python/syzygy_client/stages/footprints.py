@@ -8,7 +8,7 @@ from django.db import migrations
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
 
-from ..operations import DatabaseDefault, IgnoreMigration
+from ..operations import DatabaseDefault, IgnoreMigration, PostponeOperations
 from .constraints import mentioned_names, named
 from .fields import alterations, column, is_text
 from .operations import model_of
@@ -50,7 +50,7 @@ def online_footprint(app: str, operation: Any, state: ProjectState, connection: 
 
 
 def _of_one(app: str, operation: Any, state: ProjectState) -> Footprint:
-    if isinstance(operation, (migrations.SeparateDatabaseAndState, IgnoreMigration)):
+    if isinstance(operation, (migrations.SeparateDatabaseAndState, IgnoreMigration, PostponeOperations)):
         return Footprint()
     name = model_of(operation) or ""
     model = state.models.get((app, name))

@@ -22,7 +22,10 @@ from .fields import alterations, column, db_default, judge_addition
 from .verdict import EITHER, Verdict, ambiguous, combine, given, post, pre
 
 # By class name: some exist only in newer versions of Django, and importing those of django.contrib.postgres needs a driver.
-NO_EFFECT = {"AlterConstraint", "AlterModelManagers", "AlterModelOptions", "AlterModelTableComment", "IgnoreMigration", "RenameIndex"}
+NO_EFFECT = {
+    "AlterConstraint", "AlterModelManagers", "AlterModelOptions", "AlterModelTableComment", "IgnoreMigration", "PostponeOperations",
+    "RenameIndex",
+}  # fmt: skip
 NAMED_OBJECTS = {
     "CreateCollation": (pre, "creates collation"),
     "CreateExtension": (pre, "creates extension"),

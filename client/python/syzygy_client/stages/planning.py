@@ -22,11 +22,14 @@ from ..errors import SyzygyError
 from ..first_deployment import application_tables, applied_by_siblings
 from ..kept import keeping
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN
+from ..take_back.postponed import origins
 from .begun import begun_removals, record_removals
-from .config import OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
+from .config import AFTER, OVERRIDE, THIRD_PARTY_FALLBACK, Key, is_third_party, uses_django_syzygy
 from .findings import Finding, review_release
+from .history import history_of
 from .inference import Inference, Origin, remedy
 from .losses import CONTENT_TYPE, Loss, losses, of_release, renames_in, unanswered
+from .order import Advice, keeping_values, order_advice
 from .removals import is_kept, removal_recipes
 from .sql import EXIT_NO_PLAN
 from .verdict import Kind, Verdict, pre
@@ -43,6 +46,10 @@ class AmbiguousPlan(SyzygyError):
     """The pending migrations cannot be divided into a pre-deploy and a post-deploy part."""
 
     code = EXIT_NO_PLAN
+
+
+class DropsValues(AmbiguousPlan):
+    """Applying both stages at once is no way out: it would drop a table or column that a later migration adds again."""
 
 
 class _Unused(NamedTuple):
@@ -260,17 +267,21 @@ def _pre_deploy_plan(
         pre("belongs to a new app") if _runs_as_new(inference, _key(migration), unused) else _directed(inference, migration, backward)
         for migration, backward in plan
     ]
-    steps, problems = _pre_deploy_part(loader.graph, plan, verdicts)
+    steps, problems = _pre_deploy_part(inference, plan, verdicts)
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
     problems += removal_recipes(inference, loader, findings)
     asked: List[Loss] = []
     if warn and pending and not problems:  # until then, the stages are not final
         unapplied = set(loader.graph.nodes) - set(loader.applied_migrations)  # the whole release, also if the command names a target
-        asked = of_release(inference, unapplied, {_key(migration) for migration, _ in steps}, begun_removals(inference.connection))
+        begun = begun_removals(inference.connection)
+        begun |= {key for key in unapplied if origins(loader.graph.nodes[key]) & begun}
+        asked = of_release(inference, unapplied, {_key(migration) for migration, _ in steps}, begun)
     left = unanswered(inference, asked)
     problems += _described_losses([one for one in left if one.refuses])
     if warn and (guesses := _guesses(inference, pending, unused)):
         problems.append(_not_guessing(inference, guesses, unused))
+    if problems and (hint := keeping_values(inference, pending)):
+        raise DropsValues("\n".join([_UNDETERMINED, *problems, *([] if any(hint in one for one in problems) else [f"hint: {hint}"])]))
     if problems:
         if not all(is_third_party(app) for app, _ in pending):  # the hints for a package say that themselves
             problems.append("hint: To accept downtime instead, stop the old release and run migrate without --pre-deploy.")
@@ -278,6 +289,8 @@ def _pre_deploy_plan(
     guessed = [key for key in sorted(pending) if key[0] not in unused.apps and inference.origin(key) is Origin.THIRD_PARTY_FALLBACK]
     if warn:
         for text in _described([one for one in findings if not is_kept(inference, loader, one)]):
+            warn(text)
+        for text in _exempt_removals(inference, {_key(migration) for migration, _ in steps} & pending):
             warn(text)
         for loss in left:
             warn(f"{'.'.join(loss.key)} {loss.summary()}.\nhint: {loss.hint()}")
@@ -287,6 +300,17 @@ def _pre_deploy_plan(
                 f"hint: To choose another stage, add the migration to {OVERRIDE}."
             )
     return steps, asked
+
+
+def _exempt_removals(inference: Inference, early: Set[Key]) -> Iterator[str]:
+    """The setting is meant for applied migrations, and nothing else judges those that it covers."""
+    exempt = set(filter(inference.config.is_historical, early))
+    for drop in history_of(inference).drops if exempt else ():
+        if drop.at.key in exempt and drop.discards_values(early):
+            yield (
+                f"{'.'.join(drop.at.key)} removes {drop.label} before the deployment, because {AFTER} covers it. Old code that uses it fails.\n"
+                f'hint: Lower {AFTER}["{drop.at.key[0]}"] to the last migration that production has applied.'
+            )
 
 
 def _described_losses(found: List[Loss]) -> Iterator[str]:
@@ -313,7 +337,7 @@ def _deferred_at_first(inference: Inference, pending: List[Any], lacked: Optiona
         if str(one) in why or any(parent.key in later for parent in inference.graph.node_map[_key(one)].parents):
             later.add(_key(one))
     plan = [(one, False) for one in pending if _key(one) in later]
-    problems = _pre_deploy_part(inference.graph, plan, [inference.verdict(_key(one)) for one, _ in plan])[1]
+    problems = _pre_deploy_part(inference, plan, [inference.verdict(_key(one)) for one, _ in plan])[1]
     reasons = [f"this first deployment defers {step}, because {reason}" for step, reason in why.items()]
     if problems:
         hint = "hint: If old code never uses this schema, run migrate without --pre-deploy."
@@ -361,14 +385,14 @@ def _described(findings: List[Finding]) -> Iterator[str]:
         yield "\n".join([*(f"{'.'.join(one.key)} {one.summary()}." for one in group), f"hint: {hint}"])
 
 
-def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> Tuple[DjangoPlan, List[str]]:
+def _pre_deploy_part(inference: Inference, plan: DjangoPlan, verdicts: List[Verdict]) -> Tuple[DjangoPlan, List[str]]:
     """The steps, and the problems that prevent applying them."""
     steps: DjangoPlan = []
     problems: List[str] = []
     held_by: Dict[Key, Tuple[Any, Verdict]] = {}  # for each skipped migration, the post-deploy one that it waits for
     for (migration, backward), verdict in zip(plan, verdicts):
         key = _key(migration)
-        node = graph.node_map[key]
+        node = inference.graph.node_map[key]
         blocker = next((held_by[one.key] for one in sorted(node.children if backward else node.parents) if one.key in held_by), None)
         if verdict.kind is Kind.AMBIGUOUS:
             problems.append(f"detail: the stage of {migration} is ambiguous: it {verdict.why}.\nhint: {_remedy(migration, verdict)}")
@@ -379,7 +403,8 @@ def _pre_deploy_part(graph: Any, plan: DjangoPlan, verdicts: List[Verdict]) -> T
         elif verdict.kind is Kind.EITHER:
             held_by[key] = blocker
         else:
-            problems.append(_wrong_order(migration, verdict, *blocker))
+            advice = None if backward else order_advice(inference, key, _key(blocker[0]), {_key(one) for one, _ in plan})
+            problems.append(_wrong_order(migration, verdict, *blocker, advice))
     return steps, problems
 
 
@@ -388,8 +413,10 @@ def _remedy(migration: Any, verdict: Verdict) -> str:
     return (squash if migration.replaces and not is_third_party(migration.app_label) else "") + remedy(migration, verdict)
 
 
-def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict) -> str:
-    if is_third_party(blocker.app_label):
+def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Verdict, advice: Optional[Advice]) -> str:
+    if advice and advice.is_specific:
+        hint = advice.text
+    elif is_third_party(blocker.app_label):
         hint = (
             f'If new code can work without the first, add "{migration}": "post_deploy" to {OVERRIDE}. If old code can live with the second, '
             f'add "{blocker}": "pre_deploy". Otherwise, stop the old release and run migrate without --pre-deploy.'

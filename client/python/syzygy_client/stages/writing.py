@@ -16,16 +16,17 @@ from ..online.drafts import Drafts
 from ..online.saving import add_comments, remove_steps
 from ..online.steps_file import source_path
 from .asking import Interview
-from .checks import order_hint
 from .config import Key, parse_stage
 from .findings import Finding
 from .halves import AskDefault, Finish, Halves
 from .inference import GENERATED, QUESTION, Inference, Origin, keeping_names
 from .losses import Loss
 from .operations import advance
+from .order import order_advice
 from .renames import Changes
 from .reviewer import Reviewer
 from .split import Staged, split, state_after
+from .temporary_defaults import MISSED_ROWS, TemporaryDefaults
 from .verdict import UNKNOWN_EFFECT, Kind, Verdict
 from .waiting import deferred
 
@@ -70,7 +71,21 @@ class SplitsMigrations(BaseCommand):
         result: Changes = {app: [] for app in changes}
         for one in staged:
             result[one.migration.app_label].append(one.migration)
-            self._warn_about(one)
+            self._warn_about(one, staged)
+        return result
+
+    def branched(self, changes: Changes) -> Changes:
+        """The migrations to write for those of ``--empty``."""
+        defaults = TemporaryDefaults(Inference(MigrationLoader(None, ignore_no_migrations=True), connections[DEFAULT_DB_ALIAS]))
+        result: Changes = {}
+        for app, (empty,) in changes.items():
+            result[app], avoided = defaults.branched(empty)
+            if avoided:
+                self.stderr.write(
+                    f"note: {empty} does not wait for {', '.join(map('.'.join, avoided))}, where temporary defaults are dropped, so it can "
+                    f'fill the new fields with stage = "pre_deploy". {MISSED_ROWS}\n'
+                    "hint: To alter, rename or remove those fields instead, delete the new files, and rerun this command with --no-split."
+                )
         return result
 
     def _split(
@@ -146,13 +161,15 @@ class SplitsMigrations(BaseCommand):
         for loss in self.interview.left_open(questions):
             self.stderr.write(f"warning: {'.'.join(loss.key)} {loss.summary()}.\nhint: {loss.hint()}")
 
-    def _warn_about(self, new: Staged) -> None:
+    def _warn_about(self, new: Staged, staged: List[Staged]) -> None:
         if new.question:
             finding = Finding((new.migration.app_label, new.migration.name), Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question)
             command = self.drafts.command_for_question(new.migration, [one.rule for one in new.asked])
             self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {keeping_names(new.asked)}{finding.hint()}{command}")
         for key in new.waits_for:
-            self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {order_hint(key)}")
+            inference = self.interview.inference_with([one.migration for one in staged])
+            hint = order_advice(inference, (new.migration.app_label, new.migration.name), key).text
+            self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {hint}")
 
 
 def _refuse_mixed_update(changes: Changes, inference: Inference, leaves: Dict[str, Key], state: ProjectState) -> None:

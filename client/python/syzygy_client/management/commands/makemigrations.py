@@ -15,6 +15,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.writer import MigrationWriter
 
+from syzygy_client import chain
 from syzygy_client.lint.options import Invalid, add_shared, complete
 from syzygy_client.lint.program import Failed
 from syzygy_client.lint.project import Project
@@ -27,6 +28,7 @@ from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.config import enabled, uses_django_syzygy
 from syzygy_client.stages.inference import Inference
 from syzygy_client.stages.writing import SplitsMigrations
+from syzygy_client.take_back.command import TakeBack
 
 if uses_django_syzygy():
     from syzygy.management.commands import makemigrations as base
@@ -38,6 +40,11 @@ Migrations with errors, and those that depend on them, will be deleted. Keep the
 
 
 class Command(base.Command, SplitsMigrations):
+    has_taken_back = False
+
+    def __new__(cls, *args: Any, **named: Any) -> Any:
+        return object.__new__(chain.makemigrations_command(cls) if cls is Command and not (args or named) else cls)
+
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
         parser.add_argument("--lint", action="store_true", help="Lint the new migrations, and delete those with errors.")
@@ -50,6 +57,11 @@ class Command(base.Command, SplitsMigrations):
                 dest="disable_syzygy",
                 help="Write the migrations as plain Django does.",
             )
+            answer = parser.add_mutually_exclusive_group()
+            answer.add_argument(
+                "--take-back", action="store_true", help="For a removed field or model that is back: undo its removal, and keep its values."
+            )
+            answer.add_argument("--no-take-back", action="store_true", help="Add such a field or model as a new, empty one.")
 
     def check(self, *args: Any, **named: Any) -> None:
         with without_verdicts():
@@ -57,8 +69,15 @@ class Command(base.Command, SplitsMigrations):
 
     def handle(self, *args: Any, **options: Any) -> None:
         self.lint = options if options["lint"] or getattr(settings, "MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS", False) else None
-        self.splits = enabled() and not options["empty"] and not options["disable_syzygy"]
+        self.splits = enabled() and not options["disable_syzygy"]
+        if options.get("take_back") and not self.splits:
+            raise CommandError("--take-back needs SYZYGY_STAGES = True, and cannot be combined with --no-split")
+        if self.splits and not (options["empty"] or options["merge"] or options.get("no_take_back")):
+            self.has_taken_back = TakeBack(self, options).run(args)
         super().handle(*args, **options)
+
+    def log(self, msg: str) -> None:
+        super().log(msg.replace("No changes detected", "No other changes detected") if self.has_taken_back else msg)
 
     def handle_merge(self, loader: MigrationLoader, conflicts: Dict[str, List[str]]) -> None:
         super().handle_merge(loader, conflicts)
@@ -67,7 +86,8 @@ class Command(base.Command, SplitsMigrations):
             self.stderr.write(f"warning: {stale.message()}.\nhint: {stale.hint()}")
 
     def write_migration_files(self, changes: Dict[str, List[Any]], *more: Any, **named: Any) -> None:
-        changes = self.staged(changes) if self.splits else changes
+        if self.splits:
+            changes = self.branched(changes) if self.empty else self.staged(changes)
         super().write_migration_files(changes, *more, **named)
         if enabled():
             self.write_stages(changes)

@@ -7,7 +7,7 @@ import os
 import sys
 import time
 from contextlib import nullcontext
-from typing import Any, Dict, Mapping, Optional, Set, Union
+from typing import Any, Dict, Mapping, Optional, Sequence, Set, Union
 
 from django.conf import settings
 from django.core import mail
@@ -28,6 +28,7 @@ from syzygy_client.kept import drop_kept, has_kept
 from syzygy_client.management.migrating import CLIENT_VERSION, STAGED, Migrate, is_pre_deploy, voting, watching
 from syzygy_client.management.migrating import VOTE_MAX as VOTE_MAX  # a released name
 from syzygy_client.management.round import Round
+from syzygy_client.operations import CreateIfMissing
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import PRE_DEPLOY, UNKNOWN, Plan
@@ -60,6 +61,8 @@ def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
 
 
 class Command(_Base):
+    _creations: Sequence[CreateIfMissing] = ()  # of the migrations that this run has applied
+
     def __new__(cls, *args: Any, **named: Any) -> Any:
         # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
         chosen = chain.migrate_command(cls) if cls is Command and not (args or named) else cls
@@ -178,7 +181,17 @@ class Command(_Base):
     def execute(self, *args: Any, **options: Any) -> Any:
         # A post-deploy migration must not lose the default of a column that a later one removes.
         with preserving_defaults(connections[options["database"]]) if stage_config.enabled() else nullcontext():
-            return super().execute(*args, **options)
+            try:
+                return super().execute(*args, **options)
+            finally:  # also if a later migration fails, because a rerun would not create them again
+                creations, self._creations = self._creations, ()
+                if any(one.created for one in creations):
+                    Keeper(self, options, configured(os.environ), is_used=True).mention_created(creations)
+
+    def migration_progress_callback(self, action: str, migration: Any = None, fake: bool = False) -> None:
+        super().migration_progress_callback(action, migration, fake)
+        if action == "apply_success" and not fake:
+            self._creations = [*self._creations, *(one for one in migration.operations if isinstance(one, CreateIfMissing))]
 
     def check(self, *args: Any, **named: Any) -> None:
         with without_verdicts():
