@@ -8,7 +8,8 @@ syzygy_library(syzygy_workflow_portable
   edit/split_drafts.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/release_verdict.cpp pending/steps_checks.cpp
-  text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp)
+  text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp
+  pending/foreseen_losses.cpp)
 target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
   syzygy_migration_rules fmt::fmt)
 if(SYZYGY_PORTABLE)

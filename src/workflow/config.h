@@ -71,6 +71,7 @@ struct Config {
   Duration keep_dropped{0};  // 0: none are kept
   std::uint64_t keep_dropped_limit = std::uint64_t{1} << 30;
   std::vector<std::string> discard_dropped;
+  std::vector<std::string> accept_data_loss;  // migrations; see pending/foreseen_losses.h
 
   // The migrations, and which of them to plan.
   std::string dir;

@@ -15,5 +15,5 @@ add_test(NAME agreement_long COMMAND migration_test --gtest_filter=Agreement.*)
 set_tests_properties(agreement_long PROPERTIES LABELS long TIMEOUT 1200 ENVIRONMENT SYZYGY_LONG=1)
 
 syzygy_test(migration_truth_test WHOLE PARTS migration_claims_test=Claims.* LABELS servers
-  LINK syzygy_migration_stage syzygy_migration_rules syzygy_test_support PkgConfig::PQXX SOURCES claims_test.cpp postgres_truth_test.cpp)
+  LINK syzygy_migration_stage syzygy_migration_rules syzygy_test_support PkgConfig::PQXX SOURCES claims_test.cpp postgres_truth_test.cpp triggers_truth_test.cpp)
 syzygy_label(claims migration_claims_test)

@@ -1,4 +1,4 @@
-// The closed rule about drops. The rules that only explain its questions have no part in these tests.
+// The closed rule about drops. Its forms are turned off for problems(); verdict_test.cpp has them.
 #include "migration/rules/drops/drop_rule.h"
 
 #include <fmt/format.h>
@@ -55,7 +55,11 @@ struct Project {
 
   [[nodiscard]] std::vector<std::string> problems() const {
     std::vector<std::string> found;
-    for (const DropQuestion& one : questions_about_drops(migrations, pending, options)) found.push_back(one.problem);
+    VerdictOptions plain = options;
+    for (const Rule* rule : all_rules()) {
+      if (explains_drops(*rule)) plain.severities[std::string(rule->id)] = Severity::kOff;
+    }
+    for (const DropQuestion& one : questions_about_drops(migrations, pending, plain)) found.push_back(one.problem);
     return found;
   }
   [[nodiscard]] std::vector<Objection> objections() const {
@@ -291,7 +295,7 @@ TEST(DropRule, ErasingWhatWasCopiedCountsAsADrop) {
 }
 
 TEST(DropRule, ExemptsACopyIntoATableThatTheDropsTransactionCreates) {
-  const std::string archive = "CREATE TABLE kept AS SELECT id, fax FROM users;";
+  const std::string archive = "DROP VIEW numbers; CREATE TABLE kept AS SELECT id, fax FROM users;";
   EXPECT_EQ(asked({post(archive + "ALTER TABLE users DROP fax")}), "");
   EXPECT_EQ(asked({post("CREATE TABLE kept (LIKE notes); INSERT INTO kept TABLE notes; DROP TABLE notes")}), "");
   EXPECT_THAT(asked({post("CREATE TABLE kept AS SELECT feeling FROM users; DROP TYPE mood CASCADE")}),
@@ -304,14 +308,83 @@ TEST(DropRule, ExemptsACopyIntoATableThatTheDropsTransactionCreates) {
   EXPECT_THAT(asked({post(archive + "DROP TABLE notes")}), HasSubstr("adds table kept"));
 }
 
+TEST(DropRule, AnArchiveNeedsALockIfAnythingCanStillWriteItsSource) {
+  const std::string copy = "CREATE TABLE kept AS TABLE notes;";
+  const std::string lock = "LOCK notes IN ACCESS EXCLUSIVE MODE;";
+  const std::string inserts =
+      trigger("log", "AFTER INSERT ON contacts FOR EACH ROW", "INSERT INTO notes VALUES (NEW.id, '');");
+  const std::vector<std::pair<std::string, std::string>> written = {
+      {"", "DELETE FROM notes WHERE id < 5"},
+      {"", "TRUNCATE notes"},
+      {"", "UPDATE notes SET body = NULL"},
+      {"ALTER TABLE notes ADD title text", "ALTER TABLE notes DROP body; ALTER TABLE notes RENAME title TO body"},
+      {"CREATE VIEW memos AS SELECT * FROM notes", "DROP TABLE notes CASCADE"},
+      {"CREATE VIEW memos AS SELECT * FROM notes", "ALTER TABLE notes DROP body CASCADE"},
+      {"CREATE TABLE texts (LIKE notes) PARTITION BY LIST (id); ALTER TABLE texts ATTACH PARTITION notes DEFAULT",
+       "DROP TABLE notes"},
+      {inserts, "DROP TRIGGER log ON contacts; DROP TABLE notes"},
+      {inserts, "DROP TRIGGER log ON contacts; ALTER TABLE notes DROP body"},
+      {trigger("set", "BEFORE UPDATE ON notes FOR EACH ROW", "NEW.body := '';"), "ALTER TABLE notes DROP body"},
+  };
+  for (const auto& [base, removal] : written) {
+    EXPECT_EQ(asked({post(lock + copy + removal)}, {base}), "") << base << removal;
+    for (const std::string& unsafe :
+         {post(copy), post(copy + lock), post("LOCK notes IN EXCLUSIVE MODE;" + copy), pre(lock + copy)})
+      EXPECT_THAT(asked({unsafe + removal}, {base}), HasSubstr("to write table kept")) << base << unsafe << removal;
+    EXPECT_THAT(Project({kBase, base}, {post(copy + removal)}).objections().at(0).archive.value().code,
+                HasSubstr("LOCK TABLE notes IN ACCESS EXCLUSIVE MODE;"));
+  }
+  EXPECT_EQ(Project({kBase}, {copy + "ALTER TABLE notes DROP body"}).objections().at(0).archive.value().code,
+            "-- syzygy:stage post_deploy");
+}
+
+TEST(DropRule, ANameThatPassesOnCountsAsADrop) {
+  const std::string base =
+      "CREATE VIEW memos AS SELECT id FROM notes; CREATE POLICY own ON notes USING (true); CREATE TABLE tags (note int "
+      "REFERENCES notes)";
+  const std::string copy = "LOCK notes; CREATE TABLE fresh AS SELECT id FROM notes;";
+  const std::string away = "ALTER TABLE notes RENAME TO old;";
+  for (const std::string& sql : {
+           copy + "DROP TABLE notes CASCADE; ALTER TABLE fresh RENAME TO notes",
+           copy + away + "ALTER TABLE fresh RENAME TO notes",
+           copy + away + "ALTER TABLE fresh RENAME TO notes; DROP TABLE old CASCADE",
+           copy + "DROP TABLE notes CASCADE; CREATE VIEW notes AS SELECT * FROM fresh",
+           away + "CREATE VIEW notes AS SELECT id FROM contacts",
+           away + "ALTER VIEW numbers RENAME TO notes",
+           std::string("ALTER TABLE notes SET SCHEMA attic; CREATE TABLE notes (id int)"),
+       }) {
+    EXPECT_THAT(Project({kBase, base}, {post(sql)}).problems(),
+                ElementsAre(AllOf(HasSubstr("table notes, and gives its name to"),
+                                  HasSubstr("view memos, policy own, foreign key tags_note_fkey, key notes_pkey"))))
+        << sql;
+  }
+  EXPECT_THAT(asked({pre(away), pre("CREATE TABLE notes (id int)")}), HasSubstr(": column body, key"));
+  for (const char* sql : {"", "CREATE VIEW notes AS SELECT * FROM old", "ALTER TABLE old RENAME TO notes",
+                          "CREATE TEMP TABLE notes (id int)"})
+    EXPECT_EQ(asked({pre(away + sql)}), "") << sql;
+  EXPECT_EQ(asked({"CREATE TABLE notes (id int)"}, {pre(away)}), "");
+  EXPECT_EQ(asked({pre("-- syzygy:ignore dropped-data because they are old\n" + away + "CREATE TABLE notes (id int)")}),
+            "");
+}
+
+TEST(DropRule, AsksIfANewTriggerOnlyWritesIntoWhatIsDropped) {
+  const std::string back =
+      trigger("back", "AFTER UPDATE ON contacts FOR EACH ROW", "UPDATE users SET fax = NEW.number;");
+  EXPECT_THAT(asked({back, kDropOfFax}), HasSubstr("Trigger back on table contacts"));
+  EXPECT_EQ(asked({back, "ALTER TABLE users DROP active"}), "");
+  EXPECT_EQ(asked({kDropOfFax}, {back}), "");
+}
+
 TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {
   const std::string fill = "UPDATE users SET phone = fax";
   const std::string forward = trigger("copy", "BEFORE INSERT OR UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;");
   const std::string stop = "DROP TRIGGER copy ON users";
   EXPECT_THAT(asked({kDropOfFax}, {pre(fill)}), HasSubstr("102.sql:2 copied it to column phone"));
   EXPECT_THAT(asked({kDropOfFax}, {pre(fill), "ALTER TABLE users RENAME phone TO mobile"}), HasSubstr("column mobile"));
-  EXPECT_THAT(asked({kDropOfFax}, {forward, pre(fill), pre(stop)}), HasSubstr("an earlier deployment"));
-  EXPECT_EQ(asked({kDropOfFax}, {forward, pre(fill), post(stop)}), "");
+  EXPECT_THAT(asked({kDropOfFax}, {forward, pre(fill), pre(stop)}), HasSubstr("ended with an earlier release"));
+  for (const std::string& copy : {pre(fill), post(fill), pre("UPDATE users SET fax = fax")})
+    EXPECT_THAT(asked({kDropOfFax}, {forward, copy, post(stop)}), HasSubstr("ended with an earlier release")) << copy;
+  EXPECT_EQ(asked({post(stop), kDropOfFax}, {forward, pre(fill), pre("ALTER FUNCTION copy() RENAME TO copy_fax")}), "");
   EXPECT_EQ(asked({post(stop), kDropOfFax}, {forward, pre(fill)}), "");
   EXPECT_EQ(asked({kDropOfFax}, {pre(fill), "ALTER TABLE users DROP phone"}), "");
   EXPECT_EQ(asked({kDropOfFax}, {pre("-- syzygy:ignore copy-loses-writes because nothing writes it\n" + fill)}), "");
@@ -472,10 +545,25 @@ TEST(DropRule, AsksWithoutTheRuleThatExplainsIt) {
   EXPECT_TRUE(project.objections()[0].stops_migrate);
 }
 
-TEST(DropRule, ACommentOnTheDropAlsoAnswersForItsCopy) {
-  const Files release{pre("CREATE TABLE faxes AS SELECT fax FROM users"),
-                      "-- syzygy:ignore dropped-data because they are old\nALTER TABLE users DROP fax"};
-  EXPECT_THAT(Project({kBase}, release).objections(), IsEmpty());
+TEST(DropRule, OnlyACommentAboutTheCopyAnswersForIt) {
+  const auto with = [](const std::string& rule) {
+    return Project({kBase}, {pre("CREATE TABLE faxes AS SELECT fax FROM users"),
+                             "-- syzygy:ignore " + rule + " because they are old\nALTER TABLE users DROP fax"})
+        .objections();
+  };
+  EXPECT_THAT(with("copy-loses-writes"), IsEmpty());
+  EXPECT_TRUE(with("dropped-data").at(0).stops_migrate);
+}
+
+TEST(DropRule, AnAcceptedLossHidesNoOtherRefusal) {
+  Project project({kBase}, {"ALTER TABLE users ADD telefax text, ADD age int NOT NULL; UPDATE users SET telefax = fax",
+                            kDropOfFax});
+  project.options.accepted_losses = {2};
+  std::vector<std::string_view> refused;
+  for (const Objection& one : project.objections()) {
+    if (one.stops_migrate) refused.push_back(one.rule);
+  }
+  EXPECT_THAT(refused, ElementsAre("add-not-null-column"));
 }
 
 }  // namespace

@@ -115,6 +115,8 @@ TEST(Verdict, ATriggerFunctionMayNotNameAColumnThatIsGone) {
     return !objections_of("broken-trigger", earlier, files).empty();
   };
   EXPECT_TRUE(breaks(stamps, {drop}));
+  EXPECT_TRUE(breaks(stamps + "ALTER FUNCTION vet() RENAME TO vet_user;", {drop}));
+  EXPECT_TRUE(breaks(stamps + "DO $$ BEGIN EXECUTE format('DROP TRIGGER %I ON teams', 'other'); END $$;", {drop}));
   EXPECT_TRUE(breaks(stamps, {kPost + std::string(kRename)}));
   EXPECT_TRUE(breaks(stamps + "ALTER TABLE users RENAME TO people;", {"ALTER TABLE people DROP fax"}));
   for (const char* body : {"INSERT INTO teams (id, name) VALUES (1, '');", "UPDATE teams t SET id = 1, name = '';"})
@@ -459,6 +461,7 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
     EXPECT_EQ(stopped({std::string(kPre) + copy, kDropFax}), refused) << copy;
   }
   EXPECT_EQ(stopped({std::string(kCopyFax) + kDropFax}), refused);
+  EXPECT_EQ(stopped({std::string(kPre) + kCopyFax + kDropFax}), refused);
   EXPECT_EQ(stopped({std::string(kPre) + "CREATE TABLE titles AS SELECT name FROM names",
                      "DROP VIEW names; ALTER TABLE teams DROP name"}),
             refused);
@@ -470,7 +473,7 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
         "END $$",
         "CREATE PROCEDURE p() LANGUAGE sql AS 'INSERT INTO faxes SELECT fax FROM users'; CALL p()"}) {
     EXPECT_EQ(stopped({std::string(kPre) + "CREATE TABLE faxes (a text);" + body, kDropFax}),
-              "copy-loses-writes stops check, split")
+              "copy-loses-writes stops check, split, migrate")
         << body;
   }
   EXPECT_THAT(stopped({kCopyFax, "DROP TABLE users"}), HasSubstr(refused));
@@ -501,10 +504,9 @@ TEST(LostWrites, NothingIsLostIfTheSourceStays) {
                          "CREATE TABLE a (id int, fax text); INSERT INTO a (id, fax) SELECT id, '' FROM users",
                      kDropFax}),
             "ships");
-  EXPECT_EQ(stopped({std::string(kPre) + kCopyFax + kDropFax}), "drop-column stops check, split");
 }
 
-TEST(LostWrites, MigrateOnlyWarnsIfATriggerMayKeepACopyCurrent) {
+TEST(LostWrites, MigrateRefusesACopyThatTriggersDoNotCarry) {
   const auto with_trigger = [](const std::string& events, const std::string& body) {
     return stopped({std::string(kPre) + "CREATE TABLE faxes (id int, number text);" +
                         "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN " + body +
@@ -514,12 +516,12 @@ TEST(LostWrites, MigrateOnlyWarnsIfATriggerMayKeepACopyCurrent) {
                     std::string(kPost) + "DROP TRIGGER pass ON users; ALTER TABLE users DROP fax"});
   };
   const std::string insert = "INSERT INTO faxes VALUES (NEW.id, NEW.fax);";
-  EXPECT_EQ(with_trigger("INSERT OR UPDATE", insert), "copy-loses-writes stops check, split");
-  EXPECT_EQ(with_trigger("UPDATE", insert), "copy-loses-writes stops check, split");
+  EXPECT_EQ(with_trigger("INSERT OR UPDATE", insert), "copy-loses-writes stops check, split, migrate");
+  EXPECT_EQ(with_trigger("UPDATE", insert), "copy-loses-writes stops check, split, migrate");
   EXPECT_EQ(with_trigger("INSERT OR UPDATE", "INSERT INTO faxes VALUES (NEW.id);"),
-            "copy-loses-writes stops check, split");
-  EXPECT_EQ(with_trigger("INSERT", insert), "copy-loses-writes stops check, split");
-  EXPECT_EQ(with_trigger("UPDATE", "PERFORM one();"), "copy-loses-writes stops check, split");
+            "copy-loses-writes stops check, split, migrate");
+  EXPECT_EQ(with_trigger("INSERT", insert), "copy-loses-writes stops check, split, migrate");
+  EXPECT_EQ(with_trigger("UPDATE", "PERFORM one();"), "copy-loses-writes stops check, split, migrate");
 }
 
 TEST(LostWrites, AFillNeedsConsentBeforeItsInputIsDropped) {
@@ -528,9 +530,8 @@ TEST(LostWrites, AFillNeedsConsentBeforeItsInputIsDropped) {
   EXPECT_THAT(describe(diagnostic_of(verdict_on({fill, kDropFax}).objections.at(0))),
               HasSubstr("syzygy split 102.sql"));
   EXPECT_EQ(stopped({fill + kDropFax}), "stage-ambiguous stops check, split");
-  // Old code may write both of two existing columns.
   EXPECT_EQ(stopped({std::string(kPre) + "UPDATE users SET email = fax", kDropFax}),
-            "fill-loses-writes stops check, split");
+            "fill-loses-writes stops check, split, migrate");
   EXPECT_EQ(stopped({std::string(kPre) + "UPDATE users SET fax = trim(fax)", kDropFax}), "ships");
   VerdictOptions predating;
   predating.stages.after = "102";
@@ -575,7 +576,7 @@ TEST(LostWrites, ALateCopyNeedsConsentBeforeItsSourceIsDropped) {
                     kDropFax});
   };
   EXPECT_EQ(late(""), "overwritten-writes stops check, split, migrate");
-  const std::string asked = "copy-loses-writes stops check, split";
+  const std::string asked = "copy-loses-writes stops check, split, migrate";
   EXPECT_EQ(late(" WHERE telefax IS NULL"), asked);
   EXPECT_EQ(late(" WHERE telefax IS DISTINCT FROM fax"), asked);
   const auto late_copy = [](const std::string& copy) {

@@ -45,7 +45,8 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
       workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kOnce : workflow::Reach::kWithRetries)));
   if (args.plan_only) {
     auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
-    preview_release(context, opened.directory(), current.plan);
+    preview_release(context, opened.directory(), current.plan,
+                    std::bind_front(&applier::Target::holds_data, &opened.target()));
     return show_plan(context, opened.describe(), current.plan);
   }
   end_on_signal(false);

@@ -35,6 +35,10 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   add_range(*flags, s);
   add_filtered_rows(*flags, s);
   add_keep_dropped(*flags, s);
+  flags
+      ->list("--accept-data-loss", s.accept_data_loss,
+             "Migrations that --pre-deploy may begin although they would lose data in this database")
+      ->group("Dropped data");
   add_schema_file(*flags, s);
   const Flags::Group locks(*flags, "Locks and timeouts");
   flags->duration("--lock-timeout", s.lock_timeout,

@@ -15,6 +15,7 @@ class CatalogReader {
 
   Result<migration::DependencyGraph> definitions();
   Result<std::string> default_schema();
+  Result<bool> holds_data(const migration::ObjectName& table, const std::string& column);
 
  private:
   TargetSession& session_;

@@ -53,6 +53,9 @@ class GuardedTarget final : public Target {
 
   Result<migration::DependencyGraph> definitions() override { return catalog_.definitions(); }
   Result<std::string> default_schema() override { return catalog_.default_schema(); }
+  Result<bool> holds_data(const migration::ObjectName& table, const std::string& column) override {
+    return catalog_.holds_data(table, column);
+  }
 
   Result<void> note_local_steps(const std::vector<migration::PlannedStep>& steps) override {
     return local_steps_.note_local_steps(steps);

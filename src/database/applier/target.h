@@ -279,6 +279,9 @@ class Target : public StepTarget {
   virtual Result<migration::DependencyGraph> definitions() = 0;
   // The schema of a migration's unqualified objects; "" if none in the search path exists.
   virtual Result<std::string> default_schema() = 0;
+  // Whether the table has a row or, if a column is given, a value in that column. False if either does not exist, and
+  // true if row-level security may hide one. PostgreSQL only.
+  virtual Result<bool> holds_data(const migration::ObjectName& table, const std::string& column) = 0;
 
   // The history has only checksums. A local run notes more about the up steps that it is about to apply, for `redo`.
   // REQUIRES: prepare().

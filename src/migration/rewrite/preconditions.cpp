@@ -29,18 +29,22 @@ std::vector<const KnownTable*> table_and_partitions(const Schema& schema, const 
 }
 
 // What keeps new code from writing an existing column through a copy of it.
-std::string unsupported_use(const KnownTable& table, const std::string& column) {
+std::string unsupported_use(const Schema& schema, const KnownTable& table, const std::string& column) {
   if (std::ranges::count(table.placed_by, column) > 0) return "the column is part of the partition key";
-  for (const auto& [name, columns] : table.update_triggers) {
-    if (std::ranges::count(columns, column) > 0) return "trigger " + name + " fires on UPDATE OF the column";
+  for (const KnownTrigger* trigger : schema.triggers().of(table.name)) {
+    const auto& columns = trigger->definition.fires_on_update;
+    if (columns && std::ranges::count(*columns, column) > 0)
+      return "trigger " + trigger->name + " fires on UPDATE OF the column";
   }
   return {};
 }
 
-std::string unsupported_synchronized(const std::vector<const KnownTable*>& parts, const Preconditions& preconditions) {
+std::string unsupported_synchronized(const Schema& schema, const std::vector<const KnownTable*>& parts,
+                                     const Preconditions& preconditions) {
   for (const std::string& column : preconditions.synchronized) {
     for (const KnownTable* part : parts) {
-      if (const std::string found = unsupported_use(*part, column); !found.empty()) return found + " (" + column + ")";
+      if (const std::string found = unsupported_use(schema, *part, column); !found.empty())
+        return found + " (" + column + ")";
     }
   }
   return {};
@@ -316,14 +320,14 @@ std::string unsupported_feature(const Schema& schema, const Preconditions& preco
     const KnownColumn* known = table.column(source);
     if (known != nullptr && known->generated) return "column " + source + " is generated";
   }
-  if (std::string found = unsupported_synchronized(parts, preconditions); !found.empty()) return found;
+  if (std::string found = unsupported_synchronized(schema, parts, preconditions); !found.empty()) return found;
   if (preconditions.recipe != Recipe::kRename && preconditions.recipe != Recipe::kConvert) return {};
 
   const bool converts = preconditions.recipe == Recipe::kConvert;
   const KnownColumn* column = table.column(preconditions.column);
   if (column != nullptr && column->generated) return "the column is generated";
   for (const KnownTable* part : parts) {
-    std::string found = unsupported_use(*part, preconditions.column);
+    std::string found = unsupported_use(schema, *part, preconditions.column);
     if (found.empty() && converts) found = known_dependent(schema, *part, preconditions);
     if (!found.empty()) return found;
   }
@@ -339,9 +343,11 @@ std::optional<LayoutChange> layout_change(const Preconditions& preconditions) {
 std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table) {
   std::set<std::string> names;
   for (const KnownTable* part : table_and_partitions(schema, table)) {
-    for (const auto& [name, columns] : part->update_triggers) {
+    for (const KnownTrigger* trigger : schema.triggers().of(part->name)) {
+      const std::string& name = trigger->name;
+      const auto& columns = trigger->definition.fires_on_update;
       const bool ours = name.starts_with("!syzygy_") || name.starts_with("~syzygy_");
-      if (columns.empty() && !ours) names.insert(name);
+      if (columns && columns->empty() && !ours) names.insert(name);
     }
   }
   return {names.begin(), names.end()};

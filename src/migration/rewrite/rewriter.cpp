@@ -11,7 +11,6 @@
 #include "migration/rules/messages.h"
 #include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
-#include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -106,7 +105,7 @@ bool belongs_to_late_trigger(const Context& context) {
       if (drops(own, ObjectKind::kTrigger))
         return own.object.name == action.object.name && same_object(own.on, action.on);
       return is_trigger_function(own) && context.initial.exists(own.object) &&
-             function_of_trigger(statement.text, action.object.name) == own.object.name;
+             action.get<op::CreateTrigger>().function.name == own.object.name;
     };
     if (std::ranges::any_of(context.migration[i].actions, takes_it_along)) return true;
   }

@@ -27,6 +27,7 @@ class SafeStages {
     const Analysis& analysis = draft_.effects[statement];
     const std::optional<Proof> fill = of_constant_fill(statement);  // follow() forgets a column that is filled
     unreleased_.follow(draft_.up.statements[statement].text, analysis, draft_.directory);
+    note_unasked_drops(analysis);
     if (draft_.answer_for(statement) == Stage::kPostDeploy || draft_.up.prepared.contains(statement)) return;
     std::vector<Proof> proofs;
     for (const Action& action : analysis.actions) {
@@ -54,13 +55,26 @@ class SafeStages {
     if (std::ranges::count(draft_.decisions, proof.decision) == 0) draft_.decisions.push_back(proof.decision);
   }
 
+  static bool drops_values(const Action& action) {
+    return action.is<op::DropColumn>() || drops(action, ObjectKind::kTable);
+  }
+
+  // The rule about drops asks nothing about what the branch has created, in whichever stage it is dropped.
+  void note_unasked_drops(const Analysis& analysis) {
+    for (const Action& action : analysis.actions) {
+      if (!drops_values(action)) continue;
+      draft_.released_with = std::max({draft_.released_with, unreleased_.distance_to(action.object),
+                                       unreleased_.distance_to(action.object, action.part)});
+    }
+  }
+
   [[nodiscard]] std::optional<Proof> of_new_object(const Action& action) const {
     const std::size_t distance = unreleased_.distance_to(action.table());
     if (distance == 0 || action.cascade) return std::nullopt;
     if (action.is<op::RenameObject, op::SetSchema>() && unreleased_.distance_to(name_after(action)) == 0)
       return std::nullopt;
     // Rows are safer after the deployment, should the base be wrong.
-    if (!draft_.was_refused && (action.is<op::DropColumn>() || drops(action, ObjectKind::kTable))) return std::nullopt;
+    if (!draft_.was_refused && drops_values(action)) return std::nullopt;
     return Proof{describe(action.table()) + " is new on this branch, so it changes before the deployment", distance,
                  Use::kNew};
   }

@@ -60,6 +60,7 @@ std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSourc
   std::vector<Fix> fixes;
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   if (change) fixes.push_back(with_condition(ruling.if_no, *change));
+  if (objection.archive) fixes.push_back(*objection.archive);
   fixes.push_back(answer || !objection.answered_by_stage
                       ? ignore_fix(objection, ruling.if_yes)
                       : split_fix(std::string(ruling.if_yes), flag + std::string(to_string(objection.stage))));

@@ -100,7 +100,7 @@ class NarrowReplay {
   [[nodiscard]] bool may_attach(const Analysis& analysis) const {
     const auto is_watched = [&](const ObjectName& object) { return watched_.contains(object.name); };
     const auto may_matter = [&](const Action& action) {
-      return is_watched(action.table()) || is_trigger_function(action) || (action.is<op::View>() && replaces(action)) ||
+      return is_watched(action.table()) || (action.is<op::View>() && replaces(action)) ||
              action.is<op::Drop, op::RenameObject, op::SetSchema, op::CreateOther, op::AlterOther, op::Opaque>();
     };
     return std::ranges::any_of(analysis.names, is_watched) || std::ranges::any_of(analysis.actions, may_matter);

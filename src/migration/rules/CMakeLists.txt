@@ -16,15 +16,16 @@ syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp st
   unnamed_constraint.cpp unreadable.cpp unused_ignore.cpp unverified_swap.cpp update_everything.cpp vacuum_full.cpp validate_at_once.cpp
   missing_between_commits.cpp prepared_result_type.cpp unbatched_update.cpp view_loses_grants.cpp
   varchar_limit.cpp volatile_default.cpp work_under_lock.cpp
-  drop_checked_column.cpp late_foreign_key_drop.cpp late_unique.cpp replaced_column.cpp successors.cpp
+  drop_checked_column.cpp late_foreign_key_drop.cpp late_unique.cpp replaced_column.cpp
   change_type.cpp late_addition.cpp late_swap.cpp late_type_change.cpp late_unique_drop.cpp stale_copy.cpp stale_fill.cpp type_family.cpp verdict.cpp
-  late_check_drop.cpp broad_cleanup.cpp changed_key_action.cpp half_widened_key.cpp sqlite_remarks.cpp
-  copy_loses_writes.cpp dropped_table_blocks_deletes.cpp fill_loses_writes.cpp late_default_drop.cpp later_drops.cpp lost_writes.cpp
-  new_key_blocks_deletes.cpp one_way_copy.cpp trigger_reads_copy.cpp opened_before_drop.cpp overwritten_writes.cpp step_origins.cpp trigger_code.cpp waivers.cpp
-  broken_trigger.cpp installed_triggers.cpp recreated_table.cpp rejecting_trigger.cpp
+  late_check_drop.cpp broad_cleanup.cpp changed_key_action.cpp half_widened_key.cpp
+  copy_loses_writes.cpp dropped_table_blocks_deletes.cpp fill_loses_writes.cpp late_default_drop.cpp later_drops.cpp
+  new_key_blocks_deletes.cpp one_way_copy.cpp trigger_reads_copy.cpp opened_before_drop.cpp overwritten_writes.cpp step_origins.cpp waivers.cpp
+  broken_trigger.cpp recreated_table.cpp rejecting_trigger.cpp
   backfill_obstacle.cpp diagnostic.cpp fixes.cpp new_enum_value.cpp text_to_enum.cpp
   table_move.cpp late_changes.cpp late_data_change.cpp late_update.cpp)
 # The closed rule about drops.
 target_sources(syzygy_migration_rules PRIVATE
-  drops/declarations.cpp drops/doubts.cpp drops/drop_rule.cpp drops/flows.cpp drops/holders.cpp drops/routines.cpp drops/trace.cpp)
+  drops/declarations.cpp drops/doubts.cpp drops/drop_rule.cpp drops/flows.cpp drops/holders.cpp drops/routines.cpp drops/trace.cpp
+  drops/advice.cpp drops/forms.cpp drops/handovers.cpp drops/history.cpp drops/lint_forms.cpp drops/tracer.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage)

@@ -5,18 +5,12 @@
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/trigger_code.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/sql/batch_key.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
-
-std::string body_of_routine(const Subject& subject, const std::string& name) {
-  const std::vector<std::string> strings = string_values(subject.dialect, subject.triggers.definition_of(name));
-  return strings.empty() ? "" : std::ranges::max(strings, {}, &std::string::size);
-}
 
 // It takes every unique key for usable, because the migrations do not show all that the applier requires of one.
 void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts) {
@@ -35,10 +29,10 @@ BatchedTable batched_table(const Subject& subject, const ObjectName& name, const
   BatchedTable facts;
   if (subject.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
   if (const KnownTable* table = subject.schema.find_table(name)) add_keys(subject.schema, *table, facts);
-  for (const InstalledTrigger& trigger : subject.triggers.installed().all()) {
-    const std::size_t verb = find_keyword(subject.dialect, trigger.definition, statement.deletes ? "DELETE" : "UPDATE");
-    if (same_object(trigger.table, name) && verb != std::string::npos)
-      facts.triggers.push_back({trigger.name, body_of_routine(subject, trigger.function)});
+  for (const KnownTrigger* trigger : subject.triggers.of(name)) {
+    const op::CreateTrigger& events = trigger->definition;
+    const bool fires = statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
+    if (fires && !is_split_helper(trigger->name)) facts.triggers.push_back({trigger->name, trigger->code});
   }
   return facts;
 }
@@ -55,7 +49,7 @@ std::string obstacle_in_definitions(const Subject& subject, const BatchedStateme
       used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation});
     }
     for (const std::string& function : names.functions)
-      used.push_back({function, UsedDefinition::Kind::kFunction, body_of_routine(subject, function)});
+      used.push_back({function, UsedDefinition::Kind::kFunction, subject.triggers.body_of(function)});
     for (const UsedDefinition& definition : used) {
       if (std::string why = check.why_not(definition, indirect); !why.empty()) return why;
     }

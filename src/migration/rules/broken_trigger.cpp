@@ -1,42 +1,39 @@
 #include "base/text.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/trigger_code.h"
-#include "migration/sql/keywords.h"
 #include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
 
 // A function may serve several tables, and write to any.
-bool function_needs(const std::string& code, const InstalledTrigger& trigger, const ObjectName& table,
-                    const std::string& column) {
+bool function_needs(const KnownTrigger& trigger, const ObjectName& table, const std::string& column) {
+  const std::string& code = trigger.code;
   if (!to_lower(code).contains(to_lower(column))) return false;
   return (same_object(trigger.table, table) && uses_row_field(code, column)) || writes_column(code, table.name, column);
 }
 
 // Nullptr if no trigger needs the column.
-const InstalledTrigger* trigger_needing(const TriggerCode& triggers, const ObjectName& table,
-                                        const std::string& column) {
-  for (const InstalledTrigger& trigger : triggers.installed().all()) {
-    if (function_needs(triggers.definition_of(trigger.function), trigger, table, column)) return &trigger;
+const KnownTrigger* trigger_needing(const KnownTriggers& triggers, const ObjectName& table, const std::string& column) {
+  for (const KnownTrigger* trigger : triggers.of_application()) {
+    if (function_needs(*trigger, table, column)) return trigger;
   }
   return nullptr;
 }
 
 void check_broken_trigger(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::DropColumn, op::RenameColumn>() || action.object.kind != ObjectKind::kTable) return;
-  const InstalledTrigger* trigger = trigger_needing(subject.triggers, action.object, action.part);
+  const KnownTrigger* trigger = trigger_needing(subject.triggers, action.object, action.part);
   if (trigger == nullptr) return;
-  const std::string code = to_lower(subject.triggers.definition_of(trigger->function));
+  const std::string code = to_lower(trigger->code);
   // The linter's triggers outlive its findings, and follow the rest of the release.
   const auto stays_broken = [triggers = &subject.triggers, table = action.object,
                              column = action.part](const Schema& after) {
     return after.column(table, column) == nullptr && trigger_needing(*triggers, table, column) != nullptr;
   };
   report.add({.message = (action.is<op::DropColumn>() ? "drops " : "renames ") + part_of(action) + ", which function " +
-                         trigger->function + " still names, so the writes that fire trigger " + trigger->name + " on " +
-                         describe(trigger->table) + " fail",
+                         trigger->definition.function.name + " still names, so the writes that fire trigger " +
+                         trigger->name + " on " + describe(trigger->table) + " fail",
               .assumed = code.contains("tg_table_name") || code.contains("tg_relname") || code.contains("tg_argv"),
               .holds_after = stays_broken});
 }

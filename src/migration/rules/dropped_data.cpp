@@ -38,22 +38,21 @@ const Rule kDroppedData{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kNote,
     .consequence = Consequence::kAdvice,
-    .ruling = {.question = "May its values be discarded?"},
+    .ruling = {.question = "May the dropped values be discarded?",
+               .if_no = "to keep the values",
+               .if_yes = "if the values may be lost"},
     .about_meaning = true,
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =
         "DROP TABLE or DROP COLUMN after the deployment; before it, drop-table and drop-column apply instead. For "
-        "lint, "
-        "that is a note. check and split ask about it unless the drop is removed, carried or declared. Removed: "
-        "nothing "
-        "that the release runs reads it to write elsewhere, no earlier release has copied it once before its "
-        "deployment, "
-        "and the release adds no table or column within two foreign keys (for a table: no table at all). Carried: "
-        "every "
-        "row is copied, and triggers copy both ways until the drop. Declared: ignore dropped-data if the values may "
-        "go, "
-        "or ignore copy-loses-writes if they are copied and nothing writes either place during the rollout.",
+        "lint, that is a note. check and split ask about it unless the drop is removed, carried or declared. Removed: "
+        "nothing that the release runs reads it to write elsewhere, no new trigger writes into it, no earlier release "
+        "has copied it once before its deployment or with triggers that have ended, and the release adds no table or "
+        "column within two foreign keys (for a table: no table at all). Carried: every row is copied, and triggers "
+        "copy both ways until the drop. Declared: ignore dropped-data if the values may go, or ignore "
+        "copy-loses-writes if they are copied and nothing writes either place during the rollout. A table whose name "
+        "passes to another table or to a view counts as dropped.",
     .why = "A down migration restores the table or column, but not its data.",
     .safe = R"sql(-- ORMs write a rename as a drop and an addition, which discards every value. A copy before the
 -- deployment misses old code's later writes, and one after it overwrites those of new code.
@@ -64,6 +63,8 @@ const Rule kDroppedData{
 --   UPDATE orders SET remark = trim(note);
 --   ALTER TABLE orders DROP COLUMN note;
 -- To move it to another table, see: syzygy explain copy-loses-writes
+-- To keep a backup, copy it into a new table above the drop, in one post_deploy migration. If a
+-- trigger or a view can write it, begin with: LOCK TABLE orders IN ACCESS EXCLUSIVE MODE;
 -- To discard it, say so. If the statement drops several objects, name each in the reason:
 -- syzygy:ignore dropped-data because nothing has used the note since May
 ALTER TABLE orders DROP COLUMN note;)sql",

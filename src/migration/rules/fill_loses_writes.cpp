@@ -1,19 +1,8 @@
-#include "migration/rules/lost_writes.h"
+// One form of a question about a drop; drops/forms.cpp recognises it.
 #include "migration/rules/rules.h"
 
 namespace syzygy::migration {
 namespace {
-
-void check_fill_loses_writes(const Action& action, const Subject& subject, Report& report) {
-  const auto* const update = action.as<op::Update>();
-  if (update == nullptr || update->assigned.empty()) return;
-  const CopySource source(action.object, action, subject);
-  report.add({.message = "fills column " + update->assigned.front() + " of " + describe(action.object) +
-                         " before the deployment",
-              .assumed = !assigns_new_column(action, subject) || source.may_be_forwarded(),
-              .completion = [source](const LaterDrops& later) { return loss_of_old_writes(source, later); },
-              .needs_stage = true});
-}
 
 constexpr std::string_view kFillFromNote = R"sql(ALTER TABLE orders ADD COLUMN remark text;
 UPDATE orders SET remark = note)sql";
@@ -27,8 +16,8 @@ const Rule kFillLosesWrites{
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = kMayLoseWrites,
-               .instead = "let triggers copy in both directions until the drop",
-               .split_flags = ""},
+               .if_no = "to keep every write",
+               .if_yes = "if there are no such writes, or they may be lost"},
     .also_ignored_as = {&kStaleFill},
     .when = When::kBeforeDeployment,
     .triggers =
@@ -41,7 +30,6 @@ const Rule kFillLosesWrites{
                .seen = "WITH w AS (UPDATE orders SET note = 'other' WHERE id = 1 RETURNING note, remark) "
                        "SELECT 1 / count(*) FROM w WHERE remark <> note"}},
     .silent = {{.sql = kFillFromNote, .then = "ALTER TABLE orders DROP COLUMN weight"}},
-    .check = check_fill_loses_writes,
 };
 
 }  // namespace syzygy::migration

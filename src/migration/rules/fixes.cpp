@@ -100,6 +100,7 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   const Fix safe = safe_fix(objection, migration, options).value_or(explain);
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
+  if (objection.archive) fixes.push_back(*objection.archive);
   if (!asks) {
     const Consequence consequence = objection.consequence;
     fixes.push_back(ignore_fix(objection, consequence == Consequence::kBlocksTable ? "if the lock is acceptable"

@@ -27,7 +27,7 @@ const Rule kLateUpdate{
                .only_check_stops = true,
                .if_no = "to keep new code's values",
                .if_yes = "if the UPDATE may overwrite new code's values"},
-    .also_ignored_as = {&kOverwrittenWrites},
+    .also_ignored_as = {&kOverwrittenWrites, &kCopyLosesWrites},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =

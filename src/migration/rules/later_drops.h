@@ -1,9 +1,8 @@
-// later_drops.h - the tables and columns that a release drops after the deployment, for the rules about their last
+// later_drops.h - the tables that a release drops after the deployment, for the rules about their last
 // values. A drop before the deployment does not count: its author has said that old code no longer uses the object.
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -22,12 +21,8 @@ class Drops {
  private:
   friend class LaterDrops;
   // Each number is one more than the index of the last migration that drops it.
-  struct Table {
-    std::size_t whole = 0;
-    std::map<std::string, std::size_t> columns;
-  };
-  std::unordered_map<std::string, Table> tables_;  // by key_of(); without a name: all of a schema's
-  std::map<ObjectName, std::size_t> in_use_;       // the dropped tables that are known to have existed before
+  std::unordered_map<std::string, std::size_t> tables_;  // by key_of(); without a name: all of a schema's
+  std::map<ObjectName, std::size_t> in_use_;             // the dropped tables that are known to have existed before
 };
 
 // The drops of one migration and of those that follow it.
@@ -38,9 +33,6 @@ class LaterDrops {
   [[nodiscard]] bool has_table(const ObjectName& table) const;
   // The first dropped table of the schema that is known to be in use; nullptr if there is none.
   [[nodiscard]] const ObjectName* table_in(const std::string& schema) const;
-  // The first dropped column that matches; empty if there is none.
-  [[nodiscard]] std::string column(const ObjectName& table,
-                                   const std::function<bool(const std::string&)>& matches) const;
 
  private:
   const Drops& drops_;

@@ -9,6 +9,7 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "base/utf8.h"
+#include "migration/rules/drops/lint_forms.h"
 #include "migration/rules/enabled_rules.h"
 #include "migration/rules/fingerprint.h"
 #include "migration/rules/ignore.h"
@@ -17,9 +18,7 @@
 #include "migration/rules/lossy_reverse.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/sqlite_remarks.h"
-#include "migration/rules/successors.h"
-#include "migration/rules/trigger_code.h"
+#include "migration/rules/step_origins.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
@@ -63,9 +62,15 @@ struct Knowledge {
   Schema directory;
   std::optional<Schema> database;
   SqliteReplay* sqlite = nullptr;  // nullptr: PostgreSQL
-  TriggerCode triggers;
+  KnownTriggers triggers;          // those of `directory`, one migration ahead
   Drops drops;
+  std::optional<drop_rule::LintForms> forms;
 
+  void look_ahead(const std::vector<Analysis>& analyses, std::size_t migration) {
+    for (const Analysis& analysis : analyses)
+      directory.for_each_effect(
+          analysis, [&](const Action& action, const Action&) { triggers.apply(action, directory, migration); });
+  }
   [[nodiscard]] const Schema& of_rules() const { return database ? *database : directory; }
   void assume_anything() {
     directory.assume_anything();
@@ -89,6 +94,10 @@ struct Knowledge {
     return analyses;
   }
 };
+
+bool precedes(const Finding& a, const Finding& b) {
+  return std::tie(a.migration, a.place, a.rule->id) < std::tie(b.migration, b.place, b.rule->id);
+}
 
 // The state for linting one migration.
 class File {
@@ -129,9 +138,9 @@ class File {
     Done done;
     const bool as_written = runs_as_written();
     const Given given(analyses_, as_written);
-    const Successors successors(options_.dialect, statements_, analyses_);
     const std::size_t number = schema_.current_migration() + 1;
-    known_.triggers.begin(statements_, analyses_, number);
+    known_.look_ahead(analyses_, number);
+    known_.forms->begin(position, true, statements_, analyses_);
     Subject subject{.dialect = options_.dialect,
                     .server = options_.server,
                     .script = script,
@@ -143,7 +152,6 @@ class File {
                     .schema = schema_,
                     .done = done,
                     .given = given,
-                    .successors = successors,
                     .triggers = known_.triggers,
                     .release_since = number - earlier,
                     .held_on = {},
@@ -167,10 +175,12 @@ class File {
       dropped.note(action, schema_, position);
       if (action.is<op::Commit, op::Rollback>()) done.end_transaction();
     };
-    const auto classify_with = [&](const Witness& seen) {
-      return classify(analyses_, as_written, options_.stages.new_constraint, known_.directory, seen);
+    const Witness of_directory = [&](const Action& action, const Action& outer, std::size_t index,
+                                     const ClassifiedAction& said) {
+      known_.forms->see(action, index, &action != &outer);
+      if (!known_.database) witness(action, outer, index, said);
     };
-    classified_ = classify_with(known_.database ? Witness() : witness);
+    classified_ = classify(analyses_, as_written, options_.stages.new_constraint, known_.directory, of_directory);
     report_.decisions[position] =
         decide_stage(migration_, script, statements_, analyses_, classified_, options_.stages);
     const std::optional<Stage> stage = decide(report_.decisions[position]);
@@ -179,7 +189,7 @@ class File {
       known_.database->begin_migration(plan, stage);
       happen(*known_.database, witness);
     }
-    known_.triggers.end(analyses_);
+    known_.forms->end(stage);
     if (stage != Stage::kPreDeploy) known_.drops.add(dropped);
     if (known_.sqlite != nullptr) note_remarks(known_.sqlite->remarks());
     findings_.reserve(findings_.size() + pending_findings_.size());
@@ -187,40 +197,50 @@ class File {
     tell_hidden_characters();
     tell_unused_ignores();
     // Sort by location: a statement's findings were collected rule by rule.
-    const auto precedes = [](const Finding& a, const Finding& b) {
-      return a.place != b.place ? a.place < b.place : a.rule->id < b.rule->id;
-    };
     // A list's sort is stable, so a rule's findings at one place have the same order with every standard library.
     std::list<Finding> sorted(std::make_move_iterator(findings_.begin()), std::make_move_iterator(findings_.end()));
     sorted.sort(precedes);
     std::ranges::move(sorted, std::back_inserter(report_.findings));
   }
 
+  // In place of lint(), which an earlier File has done for this migration.
+  std::vector<Finding> findings_for(std::size_t position, const std::vector<drop_rule::LintForms::Found>& all) {
+    position_ = position;
+    statements_ = statements_to_run(options_.dialect, migration_.up).value();
+    read_ignores();
+    findings_.clear();
+    for (const auto& [form, drop] : all) {
+      const auto index = static_cast<std::size_t>(statement_at(statements_, form.site.place) - statements_.data());
+      Finding finding = make(*form.rule, form.message, form.way_to_keep);
+      if (finding.severity == Severity::kOff) continue;
+      const std::size_t offset = form.rule == &kReplacedColumn ? passed(index).clauses.begin_of(drop) : 0;
+      set_place(finding, index, std::min(offset, statements_[index].text.size()));
+      keep(std::move(finding), &ignores_[index]);
+      findings_.back().message += sanitize_line(form.consequence);
+    }
+    return std::move(findings_);
+  }
+
  private:
   // Applies the statements to the rules' own schema. Their classification comes from the directory's schema.
   void happen(Schema& schema, const Witness& witness) const {
     for (std::size_t i = 0; i < analyses_.size(); ++i) {
-      for (const Action* action : in_order(analyses_[i])) {
-        const auto* body = action->is<op::Opaque>() ? schema.body_of(action->object) : nullptr;
-        if (body == nullptr) {
-          witness(*action, *action, i, classified(*action, i));
-          schema.apply(*action);
-          continue;
-        }
-        for (const Action& inner : std::vector(*body)) {
-          witness(inner, *action, i, {});
-          schema.apply(inner);
-        }
-      }
+      schema.for_each_effect(analyses_[i], [&](const Action& action, const Action& outer) {
+        witness(action, outer, i, &action == &outer ? classified(action, i) : ClassifiedAction{});
+        schema.apply(action);
+      });
     }
   }
 
   void note_remarks(std::span<const SqliteReplay::Remark> remarks) {
     for (const SqliteReplay::Remark& remark : remarks) {
-      if (schema_.is_new(remark.table)) continue;
-      auto [rule, entry] = finding_for(remark);
+      if (remark.kind != SqliteReplay::Remark::Kind::kChecked || schema_.is_new(remark.table)) continue;
+      Report::Entry entry{
+          .message = "column " + remark.column + " of " + describe(remark.table) +
+                     " is dropped, but a CHECK uses it: new code's writes may fail until this migration has run",
+          .safe = "rebuild the table without the CHECK in an earlier, pre_deploy migration"};
       const Action& action = analyses_[remark.statement].actions.front();
-      pending_findings_.push_back({rule, std::move(entry), &action, remark.statement});
+      pending_findings_.push_back({&kDropCheckedColumn, std::move(entry), &action, remark.statement});
     }
   }
 
@@ -339,7 +359,7 @@ class File {
         for (std::size_t i = 0; i < ignore.rules.size(); ++i) {
           if (ignore.used[i] || rules_.severity_of(*ignore.rules[i]) == Severity::kOff) continue;
           // These answer the verdict's question about a drop, which depends on the whole release.
-          if (ignore.rules[i] == &kDroppedData || ignore.rules[i] == &kCopyLosesWrites) continue;
+          if (ignore.rules[i] == &kDroppedData || drop_rule::is_form(*ignore.rules[i])) continue;
           tell(kUnusedIgnore, ignore,
                "ignores " + std::string(ignore.rules[i]->id) + ", which finds nothing " +
                    (ignore.file ? "in this file" : "in the statement below it"));
@@ -507,8 +527,7 @@ class File {
   }
 
   void take(const Rule& rule, Report::Entry& entry, const Action& action, std::size_t index) {
-    if (action.of_rebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny &&
-        &rule != &kReplacedColumn) {
+    if (action.of_rebuild && rule.when != When::kAfterDeployment && rule.tables != Tables::kAny) {
       entry.safe =
           action.is<op::AddColumn>()
               ? "Give the column a DEFAULT in the new table; a later rebuild, in a post_deploy migration, drops it."
@@ -519,7 +538,6 @@ class File {
     finding.holds_after = std::move(entry.holds_after);
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
-    finding.instead = std::move(entry.instead);
     std::size_t offset =
         action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     // The ignore comment that answers it must go above split's block, whose start may be far away.
@@ -643,16 +661,22 @@ void replay(const Migration& migration, std::size_t position, const LintOptions&
   if (known.database) known.database->begin_migration();
   if (!statements) return known.assume_anything();
   const std::vector<Analysis> analyses = known.read(options, *statements, migration.schema);
-  known.triggers.begin(*statements, analyses, known.of_rules().current_migration());
-  known.triggers.end(analyses);
-  for (const Analysis& analysis : analyses) {
+  known.look_ahead(analyses, known.of_rules().current_migration());
+  known.forms->begin(position, false, *statements, analyses);
+  for (std::size_t i = 0; i < analyses.size(); ++i) {
+    const Analysis& analysis = analyses[i];
     if (migration.up.stage != Stage::kPreDeploy) {
       for (const Action& action : analysis.actions) known.drops.note(action, known.directory, position);
     }
-    known.directory.apply(analysis);
+    known.directory.for_each_effect(analysis, [&](const Action& action, const Action& outer) {
+      known.forms->see(action, i, &action != &outer);
+      known.directory.apply(action);
+    });
+    known.directory.note_readers(analysis);
     if (known.database && options.catalogue == nullptr)
       known.database->apply(analysis);  // the catalog has them already
   }
+  known.forms->end(migration.up.stage);
 }
 
 // The index of the first of the steps or files that split made of one migration.
@@ -679,6 +703,21 @@ void complete(std::deque<Finding>& findings, std::size_t first, const Drops& dro
   }
   findings.erase(std::remove_if(begin, findings.end(), [](const Finding& one) { return bool(one.completion); }),
                  findings.end());
+}
+
+// Into the findings from `first` on, in their order.
+void merge_findings(std::list<Finding> added, std::deque<Finding>& findings, std::size_t first) {
+  if (added.empty()) return;
+  added.sort(precedes);
+  std::list<Finding> all(std::make_move_iterator(findings.begin() + static_cast<std::ptrdiff_t>(first)),
+                         std::make_move_iterator(findings.end()));
+  findings.resize(first);
+  for (Finding& finding : all) {
+    for (; !added.empty() && precedes(added.front(), finding); added.pop_front())
+      findings.push_back(std::move(added.front()));
+    findings.push_back(std::move(finding));
+  }
+  std::ranges::move(added, std::back_inserter(findings));
 }
 
 }  // namespace
@@ -716,6 +755,16 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   report.knowledge = knowledge;
   Knowledge& known = *knowledge;
   known.sqlite = sqlite ? &*sqlite : nullptr;
+  known.forms.emplace(migrations, options, known.directory, known.sqlite);
+  // Of the release whose findings begin at `first`.
+  const auto end_release = [&](std::size_t first) {
+    complete(report.findings, first, known.drops);
+    std::list<Finding> added;
+    for (const auto& [index, found] : known.forms->end_release())
+      std::ranges::move(File(migrations[index], options, known, report, rules).findings_for(index, found),
+                        std::back_inserter(added));
+    merge_findings(std::move(added), report.findings, first);
+  };
   if (options.unseen) known.directory.assume_anything();
   if (options.catalogue != nullptr) {
     known.database = *options.catalogue;
@@ -733,10 +782,10 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
     if (report.migrations++ == 0 || !options.one_plan) release_from = first_part(migrations, i, options.dialect);
     const std::size_t found_before = report.findings.size();
     File(migrations[i], options, known, report, rules).lint(i, i - release_from, others_have_down);
-    if (!options.one_plan) complete(report.findings, found_before, known.drops);
+    if (!options.one_plan) end_release(found_before);
   }
   if (options.one_plan) {
-    complete(report.findings, 0, known.drops);
+    end_release(0);
     std::erase_if(report.findings,
                   [&](const Finding& one) { return one.holds_after && !one.holds_after(known.of_rules()); });
   }

@@ -63,7 +63,6 @@ struct Finding {
   std::function<bool(const Schema&)> holds_after;            // likewise
   std::function<std::string(const LaterDrops&)> completion;  // likewise
   ObjectName about;                                          // likewise
-  std::optional<Fix> instead;                                // likewise
   std::size_t migration = 0;                                 // its index in the directory
   std::optional<AuthorsStatement> origin;                    // of a finding in a step, if it is known; see steps_lint.h
 };

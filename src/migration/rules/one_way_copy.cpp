@@ -1,41 +1,8 @@
-#include <algorithm>
-
-#include "migration/rules/later_drops.h"
-#include "migration/rules/messages.h"
+// One form of a question about a drop; drops/forms.cpp recognises it.
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
-
-// Split installs the trigger of a computed column in one block with the column that holds each row's state.
-constexpr std::string_view kStateSuffix = "_syzygy_state";
-
-void check_one_way_copy(const Action& action, const Subject& subject, Report& report) {
-  if (!action.is<op::AddColumn>() || !action.part.ends_with(kStateSuffix)) return;
-  if (!is_split_block(subject.statement().text)) return;
-  const std::string computed = action.part.substr(0, action.part.size() - kStateSuffix.size());
-  const auto is_copied_back = [table = action.object.name, recorded = subject.script.reverses,
-                               block = subject.statement().text](const std::string& column) {
-    if (recorded.empty()) return assigns_in_trigger(block, column);
-    return std::ranges::any_of(recorded,
-                               [&](const Reverse& one) { return one.table == table && one.column == column; });
-  };
-  const auto completion = [table = action.object, helper = action.part, computed, is_copied_back,
-                           code = string_values(subject.dialect, subject.statement().text)](const LaterDrops& later) {
-    const std::string input = later.column(table, [&](const std::string& column) {
-      return column != helper && column != computed && !is_copied_back(column) &&
-             std::ranges::any_of(code, [&](const std::string& body) { return uses_row_field(body, column); });
-    });
-    if (input.empty()) return std::string();
-    return " from " + input + ", which the release drops, and copies nothing back: once new code has changed a row, " +
-           "old code reads the outdated " + input + ", and a write of old code that sets that value again is lost";
-  };
-  report.add({.message = "computes column " + computed + " of " + describe(action.object),
-              .assumed = true,  // old code may never write such a value
-              .completion = completion});
-}
 
 constexpr std::string_view kComputedRemark = R"sql(-- syzygy:stage pre_deploy
 ALTER TABLE orders ADD COLUMN remark text;
@@ -55,9 +22,8 @@ const Rule kOneWayCopy{
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = kMayLoseWrites,
-               .instead =
-                   "copy back with syzygy split --reverse \"OLD_COLUMN = EXPRESSION\", or let new code write both "
-                   "columns, and drop the old one in a later release"},
+               .if_no = "to keep every write",
+               .if_yes = "if there are no such writes, or they may be lost"},
     .triggers =
         "The trigger that syzygy split writes for a computed column, if the same release drops an input that it does "
         "not copy back to.",
@@ -73,7 +39,6 @@ const Rule kOneWayCopy{
                .seen = "WITH w AS (UPDATE orders SET note = note WHERE id = 1 RETURNING note, remark) "
                        "SELECT 1 / count(*) FROM w WHERE remark IS DISTINCT FROM note"}},
     .silent = {{.sql = kComputedRemark, .then = "ALTER TABLE orders DROP COLUMN weight"}},
-    .check = check_one_way_copy,
 };
 
 }  // namespace syzygy::migration

@@ -41,7 +41,10 @@ const Rule kOverwrittenData{
         "UPDATE of a column that the migration does not add, or DELETE ... WHERE, in a table in use, in a migration "
         "without a down script.",
     .why = "The previous values are lost, and reverting the migration cannot restore them.",
-    .safe = R"sql(-- keep the old values until they are no longer needed
+    .safe = R"sql(-- Keep the old values until they are no longer needed. After the deployment, the UPDATE also changes
+-- what new code has written. The lock makes reads and writes wait, so that the backup misses nothing.
+-- syzygy:stage post_deploy
+LOCK TABLE orders IN ACCESS EXCLUSIVE MODE;
 CREATE TABLE orders_state_kept AS SELECT id, state FROM orders WHERE state = 'open';
 UPDATE orders SET state = 'new' WHERE state = 'open';)sql",
     .fires = {{.sql = "UPDATE orders SET state = 'new' WHERE state = 'open'",

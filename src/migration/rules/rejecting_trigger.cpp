@@ -2,8 +2,6 @@
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/trigger_code.h"
-#include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
 #include "migration/sql/trigger_text.h"
 
@@ -11,24 +9,21 @@ namespace syzygy::migration {
 namespace {
 
 // By itself, or in a function that it calls.
-bool may_reject_writes(const std::string& function, const Subject& subject) {
-  const auto raises = [&](const std::string& name) { return can_raise(subject.triggers.definition_of(name)); };
-  const auto calls_one = [&](const std::string& body) {
-    return std::ranges::any_of(references_of(Dialect::kPostgres, body).functions, raises);
-  };
-  return raises(function) ||
-         std::ranges::any_of(string_values(Dialect::kPostgres, subject.triggers.definition_of(function)), calls_one);
+bool may_reject_writes(const KnownTrigger& trigger, const Subject& subject) {
+  const auto raises = [&](const std::string& name) { return can_raise(subject.triggers.body_of(name)); };
+  return can_raise(trigger.code) ||
+         std::ranges::any_of(references_of(Dialect::kPostgres, trigger.code).functions, raises);
 }
 
 void check_rejecting_trigger(const Action& action, const Subject& subject, Report& report) {
   const bool creates = action.is<op::CreateTrigger>();
   if (!creates && !is_trigger_function(action)) return;
-  for (const InstalledTrigger& trigger : subject.triggers.installed().all()) {
-    const bool defines_it =
-        creates ? action.object.name == trigger.name && same_object(action.on, trigger.table)
-                : action.object.name == trigger.function && !subject.schema.is_this_migration(trigger.since);
-    if (!defines_it || subject.is_new(trigger.table) || !may_reject_writes(trigger.function, subject)) continue;
-    const std::string which = "trigger " + trigger.name + " on " + describe(trigger.table);
+  for (const KnownTrigger* trigger : subject.triggers.of_application()) {
+    const bool defines_it = creates ? action.object.name == trigger->name && same_object(action.on, trigger->table)
+                                    : same_object(action.object, trigger->definition.function) &&
+                                          !subject.schema.is_this_migration(trigger->since);
+    if (!defines_it || subject.is_new(trigger->table) || !may_reject_writes(*trigger, subject)) continue;
+    const std::string which = "trigger " + trigger->name + " on " + describe(trigger->table);
     return report.add((creates ? "creates " : "replaces the function of ") + which +
                       ", which can reject old code's writes with RAISE EXCEPTION or ASSERT");
   }

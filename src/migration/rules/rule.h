@@ -134,8 +134,6 @@ class Given {
 };
 
 class LaterDrops;
-class Successors;
-class TriggerCode;
 
 // Everything that a check may inspect. It refers to data that the linter owns.
 struct Subject {
@@ -151,8 +149,7 @@ struct Subject {
   const Schema& schema;     // before this statement
   const Done& done;         // including this statement
   const Given& given;
-  const Successors& successors;
-  const TriggerCode& triggers;      // including those that this migration creates or drops
+  const KnownTriggers& triggers;    // as this migration leaves them
   std::size_t release_since = 0;    // the first migration of this release, as Schema numbers them
   Effects effects = {};             // of the action, as far as they are known
   LockMode held = LockMode::kNone;  // the strongest lock that the transaction holds already, on a table in use
@@ -188,9 +185,8 @@ class Report {
     std::function<bool(const Schema&)> holds_after = {};
     // The rest of the message, from what the release goes on to drop. An empty result withdraws the finding.
     std::function<std::string(const LaterDrops&)> completion = {};
-    bool needs_stage = false;         // not in a migration whose stage is unknown, which `split` will rearrange
-    ObjectName about = {};            // for a summary of several findings
-    std::optional<Fix> instead = {};  // replaces Ruling::instead; of kind kSplit if split has a recipe
+    bool needs_stage = false;  // not in a migration whose stage is unknown, which `split` will rearrange
+    ObjectName about = {};     // for a summary of several findings
     // Replaces `safe` with a form that keeps the migration's stage, which is nullopt if it is unknown.
     std::function<std::string(std::optional<Stage>)> safe_in_stage = {};
   };

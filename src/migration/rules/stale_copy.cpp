@@ -43,7 +43,9 @@ const Rule kStaleCopy{
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = kMayMissWrites,
-               .instead = "copy the rows in a post_deploy migration, or keep the copy current with a trigger",
+               .instead =
+                   "keep the copy current with a trigger, or copy the rows in a post_deploy migration, where the copy "
+                   "also changes what new code has written, and can overwrite, duplicate or bring back rows",
                .setting = AnsweringSetting::kData},
     .also_ignored_as = {&kCopyLosesWrites},
     .tables = Tables::kAny,
@@ -52,7 +54,9 @@ const Rule kStaleCopy{
         "Before the deployment, INSERT ... SELECT or CREATE TABLE ... AS fills a new table from a table in use, and "
         "the migration adds no trigger to that table.",
     .why = "What old code inserts, changes or deletes afterwards never reaches the new table.",
-    .safe = "Copy the rows in a post_deploy migration, or keep the copy current with a trigger.",
+    .safe =
+        "Keep the copy current with a trigger. Or copy the rows in a post_deploy migration, where the copy also "
+        "changes what new code has written, and can overwrite, duplicate or bring back rows.",
     .fires = {{.sql = "CREATE TABLE contacts AS SELECT id, name FROM customers",
                .seen = "WITH w AS (INSERT INTO customers VALUES (1001, 'new') RETURNING id) "
                        "SELECT 1 / count(*) FROM w WHERE id NOT IN (SELECT id FROM contacts)"}},

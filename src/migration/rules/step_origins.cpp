@@ -39,16 +39,21 @@ const Statement* StepOrigins::source_of(const Statement& generated) const {
   return nullptr;
 }
 
-void StepOrigins::trace(const Migration& step, Finding& finding) const {
+std::optional<AuthorsStatement> StepOrigins::origin_at(const Migration& step, Place place) const {
   const auto generated = statements_of(dialect_, step.up).value_or(std::vector<Statement>{});
-  const Statement* at_fault = statement_at(generated, finding.place);
+  const Statement* at_fault = statement_at(generated, place);
   const Statement* source = at_fault != nullptr ? source_of(*at_fault) : nullptr;
-  if (source != nullptr) finding.origin = AuthorsStatement{source->place, source->text};
+  if (source == nullptr) return std::nullopt;
+  return AuthorsStatement{source->place, source->text};
+}
+
+void StepOrigins::trace(const Migration& step, Finding& finding) const {
+  finding.origin = origin_at(step, finding.place);
   for (const Statement& statement : statements_) {
     for (const Comment& comment : statement.comments) {
       const std::optional<Ignore> ignore = read_ignore(comment);
-      if (ignore && (ignore->file || &statement == source) && !ignore->because.empty() &&
-          ignore->covering(*finding.rule))
+      if (ignore && (ignore->file || (finding.origin && finding.origin->place == statement.place)) &&
+          !ignore->because.empty() && ignore->covering(*finding.rule))
         finding.ignored_because = ignore->because;
     }
   }

@@ -16,6 +16,8 @@ class StepOrigins {
 
   // Sets Finding::origin and Finding::ignored_because. REQUIRES: the finding is in `step`.
   void trace(const Migration& step, Finding& finding) const;
+  // The author's statement for the one at that place of the step; nullopt if it is not known.
+  [[nodiscard]] std::optional<AuthorsStatement> origin_at(const Migration& step, Place place) const;
 
  private:
   [[nodiscard]] const Statement* source_of(const Statement& generated) const;

@@ -1,39 +1,47 @@
-#include <algorithm>
+#include <ranges>
 
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/trigger_code.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/row_writes.h"
 #include "migration/sql/split_output.h"
+#include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
 
-// The new columns that the trigger reads, although they get their values only after it has run.
-std::vector<std::string> copies_read_by(const EarlyTrigger& trigger, const Subject& subject) {
-  std::vector<std::string> columns = trigger.added;
-  if (const KnownTable* table = subject.schema.find_table(trigger.table)) {
-    for (const auto& [name, column] : table->columns) {
-      if (subject.is_of_release(column.since)) columns.push_back(name);
+bool is_added_by_release(const ObjectName& table, const std::string& name, const Subject& subject) {
+  if (const KnownColumn* column = subject.schema.column(table, name)) return subject.is_of_release(column->since);
+  return subject.any_nearby([&](const Action& action, const Statement&) {
+    return action.is<op::AddColumn>() && action.part == name && same_object(action.object, table);
+  });
+}
+
+// A new column that the trigger reads, although split's trigger fills it only afterwards; empty if there is none. That
+// trigger counts even if a post-deploy step has dropped it.
+std::string copy_read_by(const KnownTrigger& trigger, const Subject& subject) {
+  for (const KnownTrigger& copy : subject.triggers.history() | std::views::reverse) {
+    if (!subject.is_of_release(copy.since)) break;
+    if (!copy.name.starts_with("~syzygy_") || !same_object(copy.table, trigger.table)) continue;
+    for (const RowWrite& write : row_writes_of_body(subject.dialect, copy.code).writes) {
+      if (write.table.name.empty() && is_added_by_release(trigger.table, write.column, subject) &&
+          uses_row_field(trigger.code, write.column))
+        return write.column;
     }
   }
-  const std::string code = subject.triggers.definition_of(trigger.function);
-  std::erase_if(columns, [&](const std::string& column) {
-    return !uses_row_field(code, column) || !assigns_in_trigger(trigger.installer, column);
-  });
-  return columns;
+  return {};
 }
 
 void check_trigger_reads_copy(const Action& action, const Subject& subject, Report& report) {
-  if (!action.is<op::CreateRoutine, op::CreateTrigger>()) return;
-  for (const EarlyTrigger& trigger : subject.triggers.triggers_before_copies(subject.release_since)) {
-    const bool defines_it = action.is<op::CreateTrigger>()
-                                ? action.object.name == trigger.name && same_object(action.on, trigger.table)
-                                : action.object.name == trigger.function;
-    const std::vector<std::string> columns = defines_it ? copies_read_by(trigger, subject) : std::vector<std::string>{};
-    if (columns.empty()) continue;
-    return report.add("lets trigger " + trigger.name + " of " + describe(trigger.table) + " use column " +
-                      columns.front() + ", which is copied from old code's writes only after that trigger has run");
+  const bool creates = action.is<op::CreateTrigger>();
+  if (!creates && !is_trigger_function(action)) return;
+  for (const KnownTrigger* trigger : creates ? subject.triggers.of(action.on) : subject.triggers.of_application()) {
+    const bool defines_it =
+        creates ? action.object.name == trigger->name : same_object(action.object, trigger->definition.function);
+    if (!defines_it || !trigger->definition.is_before || is_split_helper(trigger->name)) continue;
+    const std::string column = copy_read_by(*trigger, subject);
+    if (column.empty()) continue;
+    return report.add("lets trigger " + trigger->name + " of " + describe(trigger->table) + " use column " + column +
+                      ", which is copied from old code's writes only after that trigger has run");
   }
 }
 

@@ -1,3 +1,4 @@
+#include "migration/rules/locked_archive.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
@@ -6,7 +7,8 @@ namespace {
 
 void check_unbatched_update(const Action& action, const Subject& subject, Report& report) {
   const auto* const update = action.as<op::Update>();
-  if (update == nullptr || update->fills_nulls.empty() || is_backfill(subject)) return;
+  if (update == nullptr || update->fills_nulls.empty() || is_backfill(subject) || is_under_archive_lock(subject))
+    return;
   // Any column of an unknown table may be its key.
   const bool by_key = subject.schema.table(action.object) == nullptr
                           ? !update->found_by.empty()

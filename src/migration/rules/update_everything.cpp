@@ -1,3 +1,4 @@
+#include "migration/rules/locked_archive.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
@@ -6,7 +7,7 @@ namespace {
 
 void check_update_everything(const Action& action, const Subject& subject, Report& report) {
   const auto* const update = action.as<op::Update>();
-  if (update == nullptr || !update->whole_table || is_backfill(subject)) return;
+  if (update == nullptr || !update->whole_table || is_backfill(subject) || is_under_archive_lock(subject)) return;
   report.add(with_batches_advice("updates every row of " + describe(action.object) + " in one statement", subject));
 }
 

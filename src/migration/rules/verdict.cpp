@@ -30,6 +30,10 @@ struct Judged {
   bool has_begun = false;             // its first step is applied
   std::vector<Objection> objections;  // those that stop split, without their fixes
   std::vector<Objection> others;      // which neither a stage nor split would change
+
+  // Migrations that predate the use of stages have run elsewhere, so they can no longer be corrected.
+  [[nodiscard]] bool predates_stages() const { return decision.source == StageSource::kBeforeStages; }
+  [[nodiscard]] bool can_be_stopped() const { return !has_begun && !predates_stages(); }
 };
 
 bool is_objection(const Finding& finding, const Judged& judged) {
@@ -61,8 +65,7 @@ bool is_objection(const Finding& finding, const Judged& judged) {
 bool stops_migrate(const Objection& objection, const Finding& finding, const Judged& judged) {
   if (!objection.stops_split) return false;
   if (objection.consequence != Consequence::kLosesData) return !is_question(finding) && !objection.staged_by_author;
-  // Migrations that predate the use of stages have run elsewhere, so they can no longer be corrected.
-  return !finding.assumed && !judged.has_begun && judged.decision.source != StageSource::kBeforeStages;
+  return !finding.assumed && judged.can_be_stopped();
 }
 
 std::optional<StepSource> source_of(const std::optional<AuthorsStatement>& origin, const Migration& migration,
@@ -79,7 +82,6 @@ std::optional<StepSource> source_of(const std::optional<AuthorsStatement>& origi
 std::optional<Fix> alternative_to(const Finding& finding, bool is_in_step) {
   const Rule& rule = *finding.rule;
   const Ruling& ruling = rule.ruling;
-  if (finding.instead) return finding.instead;
   if (!ruling.instead.empty()) return (ruling.changes_model ? model_fix : edit_fix)(std::string(ruling.instead), "");
   // The safe form of a finding in a step ends with the advice to split again.
   const std::string safe =
@@ -113,7 +115,6 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   const bool is_generated = origin_of(options.dialect, judged.migration->up.text) != FileOrigin::kAuthor;
   objection.split_has_recipe =
       ruling.split_flags && (ruling.instead.empty() || (options.dialect == Dialect::kPostgres && !is_generated));
-  if (finding.instead) objection.split_has_recipe = finding.instead->kind == Fix::Kind::kSplit;
   objection.staged_by_author = judged.waiver == Waiver::kAuthorsStage;
   objection.answered_by_stage = is_answered_by_stage(finding);
   objection.stops_split = !ruling.only_check_stops && (rule.consequence == Consequence::kFailsRelease ||
@@ -138,66 +139,39 @@ Objection objection_to(const DropQuestion& drop, const Judged& judged, const Ver
   objection.problem = drop.problem;
   objection.question = drop.question;
   objection.alternative = drop.instead;
-  objection.split_has_recipe = drop.fill == drop.migration;
+  objection.split_has_recipe = drop.split_has_recipe;
+  objection.archive = drop.archive;
   objection.staged_by_author = judged.waiver == Waiver::kAuthorsStage;
   objection.stage = judged.decision.stage;
-  objection.stops_split = objection.is_about_drop = true;
+  objection.stops_split = true;
   objection.names_in_reason = drop.names;
   return objection;
 }
 
-// The questions about a release's drops. A rule that recognises the form of one gives its explanation, and may stop
-// `migrate`. It has no say in whether the drop is asked about.
-class DropObjections {
- public:
-  DropObjections(std::vector<DropQuestion> questions, const VerdictOptions& options)
-      : questions_(std::move(questions)), states_(questions_.size()), options_(options) {}
-
-  // Whether the objection of such a rule stands for a question.
-  bool explain_with(Objection& objection) {
-    const auto severity = options_.severities.find(std::string(objection.rule));
-    const bool is_off = severity != options_.severities.end() && severity->second == Severity::kOff;
-    const auto has_it = [&](const DropQuestion::Span& span) { return span.contains(objection); };
-    for (std::size_t i = 0; i < questions_.size(); ++i) {
-      const DropQuestion& question = questions_[i];
-      const bool is_at_drop = has_it(question.statement);
-      if (!is_at_drop && std::ranges::none_of(question.copies, has_it)) continue;
-      states_[i].stops_migrate = states_[i].stops_migrate || objection.stops_migrate;
-      if (is_off || question.is_specific) continue;
-      states_[i].is_explained = objection.is_about_drop = true;
-      if (is_at_drop) objection.names_in_reason = question.names;
-    }
-    return objection.is_about_drop;
-  }
-
-  // The objections that stop `migrate` stay, so that it refuses for the same reasons with and without these questions.
-  void add_unexplained(std::map<std::size_t, Judged>& all) const {
-    for (std::size_t i = 0; i < questions_.size(); ++i) {
-      const DropQuestion& question = questions_[i];
-      const auto judged = all.find(question.migration);
-      // The question about the fill's stage leads to `split`, which keeps it current.
-      const auto fill = question.fill ? all.find(*question.fill) : all.end();
-      if (judged == all.end() || states_[i].is_explained || (fill != all.end() && fill->second.decision.question))
-        continue;
-      std::vector<Objection>& objections = judged->second.objections;
-      std::erase_if(objections, [](const Objection& one) { return !one.comes_first() && !one.stops_migrate; });
-      objections
-          .insert(std::ranges::find_if_not(objections, &Objection::comes_first),
-                  objection_to(question, judged->second, options_))
-          ->stops_migrate = states_[i].stops_migrate;
-    }
-  }
-
- private:
-  struct State {
-    bool is_explained = false;
-    bool stops_migrate = false;
+void add_drop_question(const DropQuestion& question, const VerdictOptions& options,
+                       std::map<std::size_t, Judged>& all) {
+  const auto find = [&](std::optional<std::size_t> index) {
+    return index && all.contains(*index) ? &all.at(*index) : nullptr;
   };
-
-  std::vector<DropQuestion> questions_;
-  std::vector<State> states_;
-  const VerdictOptions& options_;
-};
+  Judged* const judged = find(question.migration);
+  // The question about the fill's stage leads to `split`, which keeps it current.
+  const Judged* fill = question.has_form ? nullptr : find(question.fill);
+  if (judged == nullptr || (fill != nullptr && fill->decision.question)) return;
+  Objection objection = objection_to(question, *judged, options);
+  const Judged* copy = find(question.lossy_copy);
+  const bool is_accepted = options.accepted_losses.contains(question.drop);
+  if (const Judged* drop = find(question.drop); drop != nullptr && drop->can_be_stopped()) {
+    if (!question.is_certain && copy != nullptr && !copy->predates_stages() && !is_accepted)
+      objection.pending_copy = PendingCopy{*question.lossy_copy, question.drop};
+    objection.stops_migrate = question.is_certain || objection.pending_copy;
+  }
+  // The fix of another objection could complete the loss. Where `migrate` goes on, it must still see what it refuses.
+  const bool hides_refusals = question.has_form && !is_accepted;
+  std::vector<Objection>& objections = judged->objections;
+  std::erase_if(objections,
+                [&](const Objection& one) { return !one.comes_first() && (hides_refusals || !one.stops_migrate); });
+  objections.insert(std::ranges::find_if_not(objections, &Objection::comes_first), std::move(objection));
+}
 
 // Sets Objection::statement from the place of each objection in the script.
 void quote_statements(Dialect dialect, const Script& script, std::span<Objection> objections) {
@@ -222,8 +196,9 @@ LintOptions hazards_only(const VerdictOptions& options) {
     const std::string id(rule->id);
     const bool blocks = rule->consequence == Consequence::kBlocksTable;
     const auto given = options.severities.find(id);
-    // An unknown stage is in the stage decision.
-    if (rule->consequence == Consequence::kAdvice || rule == &kStageAmbiguous || (blocks && !options.blocking)) {
+    // An unknown stage is in the stage decision, and add_drop_question() has the drops.
+    if (rule->consequence == Consequence::kAdvice || rule == &kStageAmbiguous || explains_drops(*rule) ||
+        (blocks && !options.blocking)) {
       lint_options.severities.emplace(id, Severity::kOff);
     } else if (given != options.severities.end() && (blocks || rule->ruling.setting == AnsweringSetting::kSeverity)) {
       lint_options.severities.insert(*given);
@@ -253,15 +228,15 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
       judged.waiver = waiver_of(migration, decision, options.dialect, options.stages);
     judged.has_begun = migration.step > 1 && migration.step <= index + 1 && !pending[index + 1 - migration.step];
   }
-  DropObjections drops(questions_about_drops(migrations, pending, options), options);
   for (const Finding& finding : report.findings) {
     const auto judged = all.find(finding.migration);
     auto objection = judged != all.end() ? objection_to(finding, judged->second, options) : std::nullopt;
-    if (objection && (!explains_drops(*finding.rule) || drops.explain_with(*objection)))
+    if (objection)
       (objection->stops_split ? judged->second.objections : judged->second.others).push_back(std::move(*objection));
   }
   for (auto& [index, judged] : all) keep_only_losses(judged.objections);
-  drops.add_unexplained(all);
+  for (const DropQuestion& question : questions_about_drops(migrations, pending, options))
+    add_drop_question(question, options, all);
   return all;
 }
 

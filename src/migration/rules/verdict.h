@@ -45,6 +45,12 @@ struct MarkerAdvice {
   std::vector<std::string> notes;  // the questions that they would answer, or else what each stage breaks
 };
 
+// A copy whose source the same release drops, by the indexes of their migrations in the directory.
+struct PendingCopy {
+  std::size_t copy = 0;
+  std::size_t drop = 0;
+};
+
 struct Objection {
   Consequence consequence = Consequence::kFailsRelease;  // never kAdvice
   ReleaseAnswer answer = ReleaseAnswer::kBreaksRelease;  // never kShips
@@ -70,7 +76,8 @@ struct Objection {
   bool answered_in_header = false;  // see VerdictOptions::list_answered
   std::size_t migration = 0;        // its index in the directory
   std::optional<StepSource> source = {};
-  bool is_about_drop = false;
+  std::optional<Fix> archive = {};               // for a copy that may be a backup
+  std::optional<PendingCopy> pending_copy = {};  // if that is why it stops `migrate`
   std::string names_in_reason = {};  // that an ignore comment must have, because its statement drops several objects
 
   // Until such a loss is answered, the migration has no other objection, whose fix could cause it.
@@ -98,6 +105,8 @@ struct VerdictOptions {
   std::map<std::string, Severity> severities = {};  // the project's; see AnsweringSetting::kSeverity
   std::set<std::string> released_with = {};         // the paths of the release's migrations that are not judged now
   bool splits_branch = false;                       // `syzygy split` without arguments would prepare these migrations
+  std::set<std::size_t> accepted_losses =
+      {};  // the indexes of the migrations that may drop the source of a PendingCopy
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.

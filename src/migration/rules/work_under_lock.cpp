@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "migration/rules/locked_archive.h"
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 
@@ -68,7 +69,7 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
   }
   if (subject.held < LockMode::kShare) return;
   const std::string work = work_of(action, subject);
-  if (work.empty()) return;
+  if (work.empty() || (action.is<op::CreateTable, op::Write>() && is_under_archive_lock(subject))) return;
   const Place since = subject.statements[subject.held_since].place;
   report.add(
       work + " while line " + std::to_string(since.line) +

@@ -73,14 +73,10 @@ ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, co
 
 // What a DO block removes is forgotten, and what it creates is not recorded, since any of it may be skipped.
 void Attachments::apply(const std::string& statement, const Analysis& analysis, const Schema& schema) {
-  if (may_drop_anything(statement, analysis)) {
-    users_.clear();
-    triggers_.clear();
-  }
+  if (may_drop_anything(statement, analysis)) users_.clear();
   for (const Action* action : in_order(analysis)) forget(*action);
   const Action& first = analysis.actions.front();
   if (analysis.is_block || first.is<op::Write, op::Session>() || (first.is<op::Create>() && first.temporary)) return;
-  if (is_trigger_function(first)) trigger_functions_[key_of(first.object)] = statement;
   if (attaches_nothing(statement, first)) return;
   if (const auto tree = parse_postgres(statement); tree && !tree->root().empty())
     read(tree->root().front(), analysis, schema);
@@ -104,11 +100,6 @@ void Attachments::forget(const Action& action) {
   if (!action.is<op::Drop, op::CreateRule>() && !replaces(action)) return;
   if (user_names_.contains(action.object.name))
     std::erase_if(users_, [&](const ColumnUser& user) { return is_subject_of(action, user); });
-  if (action.object.kind == ObjectKind::kFunction) trigger_functions_.erase(key_of(action.object));
-  std::erase_if(triggers_, [&](const Trigger& trigger) {
-    return action.object.kind == ObjectKind::kTrigger && trigger.name == action.object.name &&
-           same_object(trigger.table, action.on);
-  });
   if (action.is<op::Drop>() && !belongs_to_table(action.object.kind)) drop(action.object);
 }
 
@@ -116,7 +107,6 @@ void Attachments::drop(const ObjectName& object) {
   if (object.name.empty()) return;
   const auto is_it = [&](const ObjectName& name) { return same_object(name, object); };
   drop_users([&](const ColumnUser& user) { return is_it(user.table) || std::ranges::any_of(user.needs, is_it); });
-  std::erase_if(triggers_, [&](const Trigger& trigger) { return is_it(trigger.table) || is_it(trigger.function); });
   std::erase_if(numbered_, [&](const UsedColumn& column) { return is_it(column.table); });
   std::erase_if(published_, [&](const Published& one) {
     return is_it(one.table) || (object.kind == ObjectKind::kOther && one.publication == object.name);
@@ -146,21 +136,11 @@ void Attachments::rename_object(const Action& action) {
     std::ranges::for_each(user.needs, follow);
     std::ranges::for_each(user.columns, follow, &UsedColumn::table);
   }
-  for (Trigger& trigger : triggers_) {
-    const bool is_it = action.object.kind == ObjectKind::kTrigger && trigger.name == action.object.name;
-    if (is_it && same_object(trigger.table, action.on)) trigger.name = after.name;
-    follow(trigger.table);
-    follow(trigger.function);
-  }
   for (Published& one : published_) {
     if (action.object.kind == ObjectKind::kOther && one.publication == action.object.name) one.publication = after.name;
     follow(one.table);
   }
   std::ranges::for_each(numbered_, follow, &UsedColumn::table);
-  if (auto function = trigger_functions_.extract(key_of(action.object))) {
-    function.key() = key_of(after);
-    trigger_functions_.insert(std::move(function));
-  }
 }
 
 void Attachments::rename_column(const Action& action) {
@@ -188,16 +168,12 @@ void Attachments::read(const JsonValue& node, const Analysis& analysis, const Sc
     add({std::string(to_string(action.object.kind)), action.object, action.on,
          used_columns(node, action.on, analysis, schema), analysis.names});
   }
-  if (type == "CreateTrigStmt") {
-    const ObjectName function = postgres::qualified(postgres::list(node, "funcname"), ObjectKind::kFunction);
-    triggers_.push_back({action.object.name, action.on, resolved_in(analysis, function)});
-  } else if (type == "CreateStatsStmt") {
+  if (type == "CreateStatsStmt") {
     add(statistics_object(node, analysis, schema));
   } else if (type == "CreatePublicationStmt" || type == "AlterPublicationStmt") {
     read_publication(node, analysis, schema);
   } else if ((type == "CreateStmt" || type == "AlterTableStmt") && !action.if_exists) {
     read_columns(node, analysis, schema);
-    read_trigger_modes(node, analysis);
   }
 }
 
@@ -217,18 +193,6 @@ void Attachments::read_columns(const JsonValue& node, const Analysis& analysis, 
     }
     return false;
   });
-}
-
-void Attachments::read_trigger_modes(const JsonValue& node, const Analysis& analysis) {
-  for (const JsonValue& item : postgres::list(node, "cmds")) {
-    const std::string_view type = postgres::view(item.front(), "subtype");
-    if (!type.contains("Trig")) continue;
-    const std::string name = postgres::text(item.front(), "name");  // empty for ALL and USER
-    for (Trigger& trigger : triggers_) {
-      if (same_object(trigger.table, analysis.actions.front().object) && (name.empty() || trigger.name == name))
-        trigger.fires_in_replica = type == "AT_EnableAlwaysTrig" || type == "AT_EnableReplicaTrig";
-    }
-  }
 }
 
 // A publication with a column list sends no new column, but depends on those that it lists.
@@ -273,27 +237,6 @@ std::string Attachments::publication_of(const ObjectName& table) const {
     return one.table.schema.empty() || same_object({table.kind, one.table.schema, table.name}, table);
   });
   return found == published_.end() ? "" : found->publication;
-}
-
-bool Attachments::fires_in_replica(const ObjectName& table, const std::string& trigger) const {
-  return std::ranges::any_of(triggers_, [&](const Trigger& one) {
-    return one.fires_in_replica && one.name == trigger && same_object(one.table, table);
-  });
-}
-
-// A function that also serves another table may mean that table's column.
-std::string Attachments::function_ahead_of_rename(const ObjectName& table, const std::string& from,
-                                                  const std::string& to) const {
-  for (const Trigger& trigger : triggers_) {
-    const auto code = trigger_functions_.find(key_of(trigger.function));
-    if (!same_object(trigger.table, table) || code == trigger_functions_.end()) continue;
-    const bool is_shared = std::ranges::any_of(triggers_, [&](const Trigger& other) {
-      return same_object(other.function, trigger.function) && !same_object(other.table, table);
-    });
-    if (!is_shared && uses_row_field(code->second, to) && !uses_row_field(code->second, from))
-      return trigger.function.name;
-  }
-  return {};
 }
 
 bool Attachments::is_numbered(const ObjectName& table, const std::string& column) const {

@@ -1,12 +1,11 @@
 // attachments.h - the part of the Schema that knows what is built on tables and columns: views, policies and the other
-// users of a column, triggers, publications and sequences.
+// users of a column, publications and sequences.
 //
 // It forgets what it cannot follow, so that `split` refuses no valid migration; the generated guard finds the rest in
 // the live database. An update parses the statement again, and is linear in the number of attachments. Pure.
 #pragma once
 
 #include <functional>
-#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -34,21 +33,10 @@ class Attachments {
   [[nodiscard]] std::vector<ColumnUser> users_of(const ObjectName& table, const std::string& column) const;
   // A publication that would send a new column of the table to its subscribers; empty if there is none.
   [[nodiscard]] std::string publication_of(const ObjectName& table) const;
-  // Whether the trigger is enabled ALWAYS or REPLICA.
-  [[nodiscard]] bool fires_in_replica(const ObjectName& table, const std::string& trigger) const;
-  // The function of a trigger that uses the row's field `to` in place of `from`; empty if there is none.
-  [[nodiscard]] std::string function_ahead_of_rename(const ObjectName& table, const std::string& from,
-                                                     const std::string& to) const;
   // Whether the column's default is nextval().
   [[nodiscard]] bool is_numbered(const ObjectName& table, const std::string& column) const;
 
  private:
-  struct Trigger {
-    std::string name;
-    ObjectName table;
-    ObjectName function;
-    bool fires_in_replica = false;
-  };
   struct Published {
     std::string publication;
     ObjectName table;  // without a name: all tables of its schema, or without that too, of the database
@@ -61,14 +49,11 @@ class Attachments {
   void rename_column(const Action& action);
   void read(const JsonValue& node, const Analysis& analysis, const Schema& schema);
   void read_columns(const JsonValue& node, const Analysis& analysis, const Schema& schema);
-  void read_trigger_modes(const JsonValue& node, const Analysis& analysis);
   void read_publication(const JsonValue& node, const Analysis& analysis, const Schema& schema);
   void add(ColumnUser user);
 
   std::vector<ColumnUser> users_;
   std::set<std::string> user_names_;  // every name that one of users_ has had, so that a new name needs no search
-  std::vector<Trigger> triggers_;
-  std::map<std::string, std::string> trigger_functions_;  // their CREATE FUNCTION, by key_of()
   std::vector<Published> published_;
   std::vector<UsedColumn> numbered_;
 };

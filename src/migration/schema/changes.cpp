@@ -77,15 +77,20 @@ void Schema::note_type(const std::string& key, const KnownColumn& column) {
   if (!type.name.empty() && !is_servers_own(type.name)) typed_[type.name].emplace_back(key, column.name);
 }
 
-void Schema::apply(const Analysis& analysis) {
+void Schema::for_each_effect(const Analysis& analysis,
+                             const std::function<void(const Action&, const Action&)>& visit) const {
   for (const Action* action : in_order(analysis)) {
     const auto* const body = action->is<op::Opaque>() ? body_of(action->object) : nullptr;
     if (body == nullptr) {
-      apply(*action);
+      visit(*action, *action);
     } else {
-      for (const Action& inner : std::vector(*body)) apply(inner);  // copied: it may redefine the routine
+      for (const Action& inner : std::vector(*body)) visit(inner, *action);  // copied: it may redefine the routine
     }
   }
+}
+
+void Schema::apply(const Analysis& analysis) {
+  for_each_effect(analysis, [&](const Action& action, const Action&) { apply(action); });
   note_readers(analysis);
 }
 
@@ -106,20 +111,6 @@ void Schema::note_readers(const Analysis& analysis) {
   }
 }
 
-void Schema::note_trigger(const Action& action) {
-  if (const auto* const created = action.as<op::CreateTrigger>(); created != nullptr && created->fires_on_update) {
-    touch(action.on).update_triggers.insert_or_assign(action.object.name, *created->fires_on_update);
-    return;
-  }
-  const auto table = tables_.find(key_of(action.on));
-  const bool ends = action.is<op::Drop>() || replaces(action) || action.is<op::Rename>();
-  if (table == tables_.end() || !ends) return;
-  auto trigger = table->second.update_triggers.extract(action.object.name);
-  if (!trigger || !action.is<op::Rename>()) return;
-  trigger.key() = new_name_of(action);
-  table->second.update_triggers.insert(std::move(trigger));
-}
-
 void Schema::note_routine(const Action& action) {
   const std::string key = key_of(action.object);
   if (const auto* const created = action.as<op::CreateRoutine>()) {
@@ -132,7 +123,8 @@ void Schema::note_routine(const Action& action) {
 }
 
 void Schema::apply(const Action& action) {
-  if (action.object.kind == ObjectKind::kTrigger) note_trigger(action);
+  triggers_.apply(action, *this, migration_);
+  if (action.is<op::CreateTrigger>() && action.get<op::CreateTrigger>().fires_on_update) touch(action.on);
   if (action.object.kind == ObjectKind::kFunction) note_routine(action);
   privileges_.apply(action);
   if (!any_partition_) return change(action);
@@ -503,7 +495,6 @@ void Schema::rename_part(const Action& action) {
     table.columns.insert(std::move(column));
   }
   std::ranges::replace(table.placed_by, action.part, new_name);
-  for (auto& [name, columns] : table.update_triggers) std::ranges::replace(columns, action.part, new_name);
   std::vector<KnownIndex> indexes = take_indexes(table, action.part);
   if (auto count = table.indexed.extract(action.part)) table.indexed[new_name] = std::move(count.mapped());
   for (KnownIndex& index : indexes) {

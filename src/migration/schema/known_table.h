@@ -122,8 +122,6 @@ struct KnownTable {
   std::size_t seeded_in = 0;  // the first migration that inserted literal rows
 
   std::vector<ObjectName> children = {};  // tables that INHERIT from it; some may have been dropped since
-  // Triggers that fire on UPDATE, by name: the columns of UPDATE OF, or none if every UPDATE fires it.
-  std::map<std::string, std::vector<std::string>, std::less<>> update_triggers = {};
   // Columns missing from `columns` that an INSERT may omit, because a migration dropped NOT NULL or set a default.
   std::set<std::string, std::less<>> omittable = {};
 

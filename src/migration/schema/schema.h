@@ -23,6 +23,7 @@
 #include "migration/schema/names.h"
 #include "migration/schema/privileges.h"
 #include "migration/schema/routine.h"
+#include "migration/schema/triggers.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
@@ -52,10 +53,14 @@ class Schema {
   // Call apply() for each action in_order(), then note_readers() for the statement.
   void apply(const Action& action);
   void note_readers(const Analysis& analysis);
+  // Visits the actions in_order(), with those of a known routine in place of its call, which is then `outer`.
+  void for_each_effect(const Analysis& analysis,
+                       const std::function<void(const Action& action, const Action& outer)>& visit) const;
 
   // Adds objects from the catalog. Never replaces what apply() recorded.
   void add(KnownTable table);
   void add(KnownIndex index);
+  void add(KnownTrigger trigger) { triggers_.add(std::move(trigger)); }
   void add_domain(const ObjectName& domain, std::string type, bool constrained);
   // Completes one of those indexes or constraints from the statement that would create it.
   void add_definition(const Action& action);
@@ -140,6 +145,7 @@ class Schema {
   // For an action that creates a view under the name of a dropped one; nullopt if the columns of either are not known.
   [[nodiscard]] std::optional<ViewChange> view_change(const Action& created) const;
 
+  [[nodiscard]] const KnownTriggers& triggers() const { return triggers_; }
   [[nodiscard]] const Attachments& attachments() const { return attachments_; }
   void forget_attachments() { attachments_ = {}; }
   [[nodiscard]] const Privileges& privileges() const { return privileges_; }
@@ -235,7 +241,6 @@ class Schema {
   void disinherit(const Action& action);
   void alter_domain(const Action& action);
   void note_rights(const Action& action);
-  void note_trigger(const Action& action);
   void note_routine(const Action& action);
   // Replaces the partition's share of its parent's KnownTable::in_partitions.
   void set_share(KnownTable& partition, KnownTable::ColumnUses share);
@@ -270,6 +275,7 @@ class Schema {
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
   std::unordered_map<std::string, std::map<std::string, Routine>> routines_;  // by key_of() and signature
   Privileges privileges_;
+  KnownTriggers triggers_;
   Attachments attachments_;
   bool any_partition_ = false;
   bool unnamed_indexes_ = false;  // some indexes may have generated names that were not guessed

@@ -60,6 +60,7 @@ class Path {
       if (action.part.empty()) move(action);
     }
     look_for_type(action);
+    if (auto* const trigger = action.as<op::CreateTrigger>()) look_for(trigger->function);
     if (auto* const view = action.as<op::View>()) {
       for (ObjectName& relation : view->selection.all_of) look_for(relation);
     }

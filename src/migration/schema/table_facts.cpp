@@ -62,7 +62,7 @@ class TableFacts {
     if (may_fill_rows(action)) add_effects_of_updates(*table);
     if (action.is<op::RenameColumn>()) {
       const std::string ahead =
-          schema_.attachments().function_ahead_of_rename(table->name, action.part, new_name_of(action));
+          schema_.triggers().function_ahead_of_rename(table->name, action.part, new_name_of(action));
       if (!ahead.empty()) add(table->name, {"new name in", ahead});
     }
   }
@@ -144,9 +144,10 @@ class TableFacts {
 
   void add_effects_of_updates(const KnownTable& table) {
     for (const KnownTable* part : with_partitions(table)) {
-      for (const auto& [name, columns] : part->update_triggers) {
-        const bool always = schema_.attachments().fires_in_replica(part->name, name);
-        add(part->name, {"trigger", name, sql_names(columns), word_if(always, "always")});
+      for (const KnownTrigger* trigger : schema_.triggers().of(part->name)) {
+        if (const auto& columns = trigger->definition.fires_on_update)
+          add(part->name,
+              {"trigger", trigger->name, sql_names(*columns), word_if(trigger->fires_in_replica(), "always")});
       }
     }
     if (const KnownConstraint* key = schema_.primary_key_of(table.name))

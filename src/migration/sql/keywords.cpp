@@ -73,18 +73,6 @@ bool creates_object(Dialect dialect, std::string_view text, std::string_view kin
   return false;
 }
 
-bool uses_row_field(std::string_view code, const std::string& field, bool in_body) {
-  Lexer lexer(Dialect::kPostgres, code);
-  Lexeme row;
-  Lexeme dot;
-  while (const auto token = lexer.next_visible()) {
-    if ((row.is("NEW") || row.is("OLD")) && dot.text == "." && spells(Dialect::kPostgres, *token, field)) return true;
-    if (!in_body && uses_row_field(string_value(*token).value_or(""), field, true)) return true;
-    row = std::exchange(dot, *token);
-  }
-  return false;
-}
-
 bool has_conditions_or_options(std::string_view statement) {
   const TokenList tokens(Dialect::kPostgres, statement);
   for (std::size_t i = 0; i < tokens.size(); ++i) {

@@ -32,8 +32,6 @@ std::size_t find_keyword(Dialect dialect, std::string_view text, std::string_vie
 bool has_any_name(std::string_view text, std::span<const std::string> names, int depth = 0);
 // Whether the text has CREATE `kind` [IF NOT EXISTS] [SCHEMA.]`name`.
 bool creates_object(Dialect dialect, std::string_view text, std::string_view kind, std::string_view name);
-// Whether a CREATE FUNCTION has NEW.field or OLD.field in its body, or with `in_body`, whether the body itself has.
-bool uses_row_field(std::string_view code, const std::string& field, bool in_body = false);
 // Whether a PostgreSQL statement has IF [NOT] EXISTS, or WITH (...).
 bool has_conditions_or_options(std::string_view statement);
 

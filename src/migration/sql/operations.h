@@ -177,6 +177,7 @@ struct CreateRoutine : Create, Overload, Parts {
   std::uint16_t arguments_max = 0;
   bool stable = false;        // declared STABLE or IMMUTABLE
   bool for_triggers = false;  // RETURNS trigger, so only a trigger can call it
+  std::string body;           // empty unless it is a string
 
   bool operator==(const CreateRoutine&) const = default;
 };
@@ -186,6 +187,12 @@ struct CreateTrigger : Create {
   bool for_each_row = false;
   // Set if it fires on UPDATE: the columns of UPDATE OF, or none if every UPDATE fires it.
   std::optional<std::vector<std::string>> fires_on_update;
+  bool fires_on_insert = false;
+  bool fires_on_delete = false;
+  bool is_before = false;
+  std::vector<std::string> condition;  // the columns of its WHEN
+  ObjectName function;
+  std::vector<std::string> arguments;
 
   bool operator==(const CreateTrigger&) const = default;
 };
@@ -550,6 +557,8 @@ struct HiddenCode : Opaque {
 struct ToggleTriggers : Opaque {
   bool enable = false;
   bool of_rule = false;
+  bool always = false;   // ENABLE ALWAYS
+  bool replica = false;  // ENABLE REPLICA
 
   bool operator==(const ToggleTriggers&) const = default;
 };

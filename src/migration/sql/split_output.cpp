@@ -62,19 +62,6 @@ bool is_split_helper(std::string_view name) {
   return name.starts_with("syzygy_") || name.contains("_syzygy_new");
 }
 
-bool assigns_in_trigger(std::string_view statement, const std::string& column) {
-  const std::string block = string_value(split_block_body(statement).value_or(Lexeme{})).value_or("");
-  return std::ranges::any_of(visible_tokens(Dialect::kPostgres, block), [&](const Lexeme& token) {
-    const std::string body = string_value(token).value_or("");
-    const TokenList code(Dialect::kPostgres, body);
-    for (std::size_t i = 2; i < code.size(); ++i) {
-      const bool is_assigned = code[i + 1].text == ":" && code[i + 2].text == "=";
-      if (is_assigned && code[i - 2].is("NEW") && code.is_name(i) && code.name(i) == column) return true;
-    }
-    return false;
-  });
-}
-
 CatalogLookups lookups_of(std::string_view statement) {
   const std::string body = string_value(split_block_body(statement).value_or(Lexeme{})).value_or("");
   const std::vector<Lexeme> tokens = visible_tokens(Dialect::kPostgres, body);

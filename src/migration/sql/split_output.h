@@ -34,9 +34,6 @@ bool is_split_block(std::string_view statement);
 // Whether a trigger, function or constraint of that name is one that split adds for the duration of a release.
 bool is_split_helper(std::string_view name);
 
-// Whether a trigger function that the block creates assigns the column. REQUIRES: is_split_block(statement).
-bool assigns_in_trigger(std::string_view statement, const std::string& column);
-
 // What a block looks up in the catalog, which includes the targets of its dynamic SQL.
 struct CatalogLookups {
   std::vector<ObjectName> relations;  // 'orders'::regclass

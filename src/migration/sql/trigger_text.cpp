@@ -10,14 +10,11 @@ namespace {
 
 using TokenTest = std::function<bool(const TokenList&, std::size_t)>;
 
-// Whether the test holds at a token of the statement or of a body in it. Other strings, such as messages, are skipped.
-bool holds_in_code(std::string_view code, const TokenTest& test, int depth = 2) {
+// Whether the test holds at any token. Strings, such as messages, are not searched.
+bool holds_in_code(std::string_view code, const TokenTest& test) {
   const TokenList tokens(Dialect::kPostgres, code);
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (test(tokens, i)) return true;
-    const bool may_be_body = tokens[i - 1].is_any({"AS", "DO"}) || tokens[i - 2].is("LANGUAGE");
-    const auto body = depth > 0 && may_be_body ? string_value(tokens[i]) : std::nullopt;
-    if (body && holds_in_code(*body, test, depth - 1)) return true;
   }
   return false;
 }
@@ -42,22 +39,15 @@ bool assigns_to(const TokenList& tokens, std::size_t i, const std::string& colum
 
 }  // namespace
 
-std::string function_of_trigger(std::string_view statement, const std::string& trigger) {
-  std::string function;
-  holds_in_code(statement, [&](const TokenList& tokens, std::size_t i) {
-    if (!tokens[i].is("TRIGGER") || !tokens.is_name(i + 1) || tokens.name(i + 1) != trigger) return false;
-    for (; i < tokens.size() && tokens[i].kind != LexemeKind::kSemicolon; ++i) {
-      if (!tokens[i - 2].is("EXECUTE") || !tokens[i - 1].is_any({"FUNCTION", "PROCEDURE"})) continue;
-      if (tokens.is_name(i)) function = tokens.qualified_name(i).name;
-      return true;
-    }
-    return false;
+bool uses_row_field(std::string_view body, const std::string& field) {
+  return holds_in_code(body, [&](const TokenList& tokens, std::size_t i) {
+    return tokens[i - 2].is_any({"NEW", "OLD"}) && tokens[i - 1].text == "." && tokens.is_name(i) &&
+           tokens.name(i) == field;
   });
-  return function;
 }
 
-bool can_raise(std::string_view definition) {
-  return holds_in_code(definition, [](const TokenList& tokens, std::size_t i) {
+bool can_raise(std::string_view body) {
+  return holds_in_code(body, [](const TokenList& tokens, std::size_t i) {
     const bool begins_statement =
         tokens[i - 1].kind == LexemeKind::kSemicolon || tokens.is_any(i - 1, {"BEGIN", "THEN", "ELSE", "LOOP"});
     if (!begins_statement) return false;
@@ -66,12 +56,19 @@ bool can_raise(std::string_view definition) {
   });
 }
 
-bool writes_column(std::string_view definition, const std::string& table, const std::string& column) {
-  return holds_in_code(definition, [&](const TokenList& tokens, std::size_t i) {
+bool writes_column(std::string_view body, const std::string& table, const std::string& column) {
+  return holds_in_code(body, [&](const TokenList& tokens, std::size_t i) {
     const bool inserts = tokens[i - 2].is("INSERT") && tokens[i - 1].is("INTO");
     if (!inserts && !tokens[i - 1].is("UPDATE")) return false;
     if (!tokens.is_name(i) || tokens.qualified_name(i).name != table) return false;
     return inserts ? inserts_into(tokens, i + 1, column) : assigns_to(tokens, i + 1, column);
+  });
+}
+
+bool may_insert_column(std::string_view body, const std::string& table, const std::string& column) {
+  return holds_in_code(body, [&](const TokenList& tokens, std::size_t i) {
+    if (!tokens[i - 1].is("INTO") || !tokens.is_name(i) || tokens.qualified_name(i).name != table) return false;
+    return tokens[i + 1].text != "(" || inserts_into(tokens, i + 1, column) || assigns_to(tokens, i + 1, column);
   });
 }
 

@@ -216,9 +216,6 @@ migration::Action grant_of_row(const db::Row& row) {  // kViewGrants
 std::map<std::string, migration::KnownTable> query_tables(CatalogQueries& queries) {
   std::map<std::string, migration::KnownTable> tables;
   for (const db::Row& row : queries.run(kColumns)) add_column_row(row, tables[row[0]]);
-  for (const db::Row& row : queries.run(kUpdateTriggers)) {
-    if (tables.contains(row[0])) tables[row[0]].update_triggers[row[1]] = split(row[2]);
-  }
   for (const db::Row& row : queries.run(kChildren)) {
     if (tables.contains(row[0])) tables[row[0]].children.push_back({migration::ObjectKind::kTable, row[1], row[2]});
   }
@@ -242,7 +239,14 @@ Result<LiveSchema> read_live_schema(const std::string& database_url, const std::
   queries.run("SET statement_timeout = '20s'");
   queries.run("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
   queries.run("SET LOCAL jit = off");  // compiling a query would take longer than running it
-  for (auto& [oid, table] : query_tables(queries)) live.schema.add(std::move(table));
+  auto tables = query_tables(queries);
+  for (const db::Row& row : queries.run(kUpdateTriggers)) {
+    if (!tables.contains(row[0])) continue;
+    migration::KnownTrigger trigger{tables[row[0]].name, row[1]};
+    trigger.definition.fires_on_update = split(row[2]);
+    live.schema.add(std::move(trigger));
+  }
+  for (auto& [oid, table] : tables) live.schema.add(std::move(table));
   for (const db::Row& row : queries.run(kIndexes)) live.schema.add(index_of_row(row));
   for (const db::Row& row : queries.run(kDomains)) {
     const migration::ObjectName domain{migration::ObjectKind::kDomain, row[0], row[1]};

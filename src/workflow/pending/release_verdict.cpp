@@ -70,7 +70,8 @@ Result<void> require_steps(const Config& config, std::vector<migration::Objectio
       objections);
 }
 
-Result<void> require_verdict(const Context& context, std::span<const migration::Objection> objections) {
+Result<void> require_verdict(const Context& context, const std::vector<migration::Migration>& directory,
+                             std::span<const migration::Objection> objections) {
   std::vector<migration::Objection> refused;
   std::vector<migration::Objection> tolerated;
   for (const migration::Objection& one : objections) {
@@ -79,17 +80,19 @@ Result<void> require_verdict(const Context& context, std::span<const migration::
   }
   for (const std::string& text : objection_texts(tolerated, "")) context.reporter.warn(text);
   const bool loses_data = std::ranges::any_of(refused, &migration::Objection::comes_first);
-  return refuse_release("BREAKS_RELEASE",
-                        std::string("the pending migrations would ") +
-                            (loses_data ? "lose data or expose it" : "break the old or the new release") +
-                            ", so --pre-deploy applies none",
-                        refused);
+  auto admitted = refuse_release("BREAKS_RELEASE",
+                                 std::string("the pending migrations would ") +
+                                     (loses_data ? "lose data or expose it" : "break the old or the new release") +
+                                     ", so --pre-deploy applies none",
+                                 refused);
+  if (!admitted) admitted.error().message += advice_on_pending_copies(context.config, directory, refused);
+  return admitted;
 }
 
 }  // namespace
 
 Result<void> admit_release(const Context& context, const std::vector<migration::Migration>& directory,
-                           const migration::MigrationPlan& plan) {
+                           const migration::MigrationPlan& plan, const HoldsData& holds_data) {
   const Config& config = context.config;
   const bool needs_steps = config.steps_files && !config.local;
   if (!config.revert_to.empty() || !plan.first_deployment_reason.empty() || (!config.pre_deploy && !needs_steps))
@@ -97,12 +100,16 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   migration::VerdictOptions options = verdict_options(config);
   options.blocking = options.blocking && needs_steps;
   options.quit = context.quit;
-  migration::ReleaseVerdict verdict = project_verdict(directory, release_of(directory, plan), options);
+  options.accepted_losses = accepted_losses(config, directory);
+  const std::vector<bool> pending = release_of(directory, plan);
+  migration::ReleaseVerdict verdict = project_verdict(directory, pending, options);
   if (context.quit.stop_requested()) {
     return failure(ErrorCode::kCancelled, reasons::kStopped,
                    "interrupted while planning; nothing was applied. Rerun this command to continue");
   }
-  if (config.pre_deploy) SYZYGY_TRY(require_verdict(context, verdict.objections));
+  if (config.pre_deploy) SYZYGY_TRY(require_verdict(context, directory, verdict.objections));
+  if (config.pre_deploy && holds_data && options.dialect == migration::Dialect::kPostgres)
+    SYZYGY_TRY(require_unused(context, directory, pending, verdict.objections, holds_data));
   return needs_steps ? require_steps(config, std::move(verdict.objections)) : Result<void>{};
 }
 
@@ -132,8 +139,8 @@ Error with_verdicts_advice(Error refusal, const std::vector<migration::Migration
 }
 
 void preview_release(const Context& context, const std::vector<migration::Migration>& directory,
-                     const migration::MigrationPlan& plan) {
-  if (const auto admitted = admit_release(context, directory, plan); !admitted) {
+                     const migration::MigrationPlan& plan, const HoldsData& holds_data) {
+  if (const auto admitted = admit_release(context, directory, plan, holds_data); !admitted) {
     context.reporter.warn(admitted.error().message);
   }
 }

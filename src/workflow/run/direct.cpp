@@ -277,7 +277,8 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
     if (!plan) return plan;
     SYZYGY_TRY(migrations.check_applicable(*plan));
     if (!std::exchange(is_first_plan, false)) return plan;
-    SYZYGY_TRY(admit_release(context, migrations.directory(), *plan));
+    SYZYGY_TRY(admit_release(context, migrations.directory(), *plan,
+                             std::bind_front(&applier::Target::holds_data, &migrations.target())));
     return plan;
   };
   auto ended = SYZYGY_TRY(run_direct(context, migrations, args, planner));

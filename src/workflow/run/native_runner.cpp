@@ -66,7 +66,8 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
 // Checks the release once, and lets the veto watch what the plan removes.
 Result<void> NativeRunner::admit(const CurrentPlan& current) {
   if (!admitted_) {
-    SYZYGY_TRY(admit_release(context_, migrations_.directory(), current.plan));
+    SYZYGY_TRY(admit_release(context_, migrations_.directory(), current.plan,
+                             std::bind_front(&applier::Target::holds_data, &migrations_.target())));
     admitted_ = true;
   }
   return veto_.watch(current.plan.steps, current.snapshot, migrations_.directory());

@@ -11,7 +11,6 @@
 #include "base/text.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/reversal.h"
-#include "migration/rules/trigger_code.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/keywords.h"
@@ -51,20 +50,15 @@ std::string positional_routine(const LayoutChange& change, const Schema& schema,
 
 // The trigger that computes the column runs last, so it would see an input as the table's own triggers have changed it.
 bool may_change_inputs(const Context& context, const Action& update) {
-  TriggerCode code;
-  for (const Migration& migration : context.options.earlier) {
-    const auto statements = statements_of(Dialect::kPostgres, migration.up);
-    if (!statements) return true;
-    code.begin(*statements, analyses_of(Dialect::kPostgres, *statements, context.directory, migration.schema), 0);
-  }
-  code.begin(context.statements, context.migration, 0);
   const std::vector<std::string>& inputs = update.get<op::Update>().inputs;
+  const auto names_input = [&](const std::string& code) { return has_any_name(code, inputs, 1); };
+  Schema after = context.directory;
+  for (const Analysis& analysis : context.migration) after.apply(analysis);
   return std::ranges::any_of(update_triggers(context.schema, update.object), [&](const std::string& name) {
-    return std::ranges::none_of(code.installed().all(), [&](const InstalledTrigger& trigger) {
-      if (trigger.name != name || !same_object(trigger.table, update.object)) return false;
-      const std::string function = code.definition_of(trigger.function);
-      return !function.empty() && !has_any_name(trigger.definition, inputs, 1) && !has_any_name(function, inputs, 2);
-    });
+    const KnownTrigger* trigger = after.triggers().find(update.object, name);
+    return trigger == nullptr || trigger->code.empty() || names_input(trigger->code) ||
+           std::ranges::any_of(trigger->definition.arguments, names_input) ||
+           std::ranges::any_of(inputs, [&](const std::string& input) { return trigger->depends_on(input); });
   });
 }
 
@@ -89,8 +83,8 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
   std::vector<std::string> fired;
   std::vector<std::string> skipped;
   for (const std::string& name : triggers) {
-    (skips && !context.directory.attachments().fires_in_replica(preconditions.table, name) ? skipped : fired)
-        .push_back(name);
+    const KnownTrigger* known = context.directory.triggers().find(preconditions.table, name);
+    (skips && (known == nullptr || !known->fires_in_replica()) ? skipped : fired).push_back(name);
   }
   const std::string fires = "updates every row and fires " + trigger_list(fired);
   if (!fired.empty() && !context.options.allow_triggers) {

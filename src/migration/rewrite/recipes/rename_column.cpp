@@ -196,7 +196,7 @@ Result<void> check_column_rename(const Context& context, const Action& action, c
   }
   if (context.schema.is_constrained_domain(known->type)) return refuse_domain(context, renames, known->type);
   const std::string ahead =
-      context.directory.attachments().function_ahead_of_rename(action.object, action.part, new_name_of(action));
+      context.directory.triggers().function_ahead_of_rename(action.object, action.part, new_name_of(action));
   if (!ahead.empty()) {
     return context.refuse(renames + ", but an earlier migration has already given trigger function " + ahead +
                               " the name " + new_name_of(action) +

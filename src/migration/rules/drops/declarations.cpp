@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <limits>
 #include <utility>
 
 #include "base/text.h"
@@ -78,19 +77,14 @@ const Statement* AuthorsFile::source_of(const Action& of_step) {
   return call;
 }
 
-Place AuthorsFile::end_of(const Statement& statement) const {
-  return &statement == &statements_.back() ? Place{std::numeric_limits<std::size_t>::max(), 1}
-                                           : (&statement + 1)->place;
-}
-
-std::vector<std::string> AuthorsFile::reasons_for(const Statement* statement) const {
-  std::vector<std::string> reasons;
+std::vector<Declaration> AuthorsFile::declarations_for(const Statement* statement) const {
+  std::vector<Declaration> found;
   for (const auto& ignores : {file_ignores_, statement != nullptr ? ignores_in(*statement) : std::vector<Ignore>{}}) {
     for (const Ignore& ignore : ignores) {
-      if (is_about_drop(ignore)) reasons.push_back(ignore.because);
+      if (is_about_drop(ignore)) found.push_back({ignore.because, is_about_copy(ignore)});
     }
   }
-  return reasons;
+  return found;
 }
 
 bool mentions(std::string_view text, std::string_view name) {

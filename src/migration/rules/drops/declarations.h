@@ -17,6 +17,11 @@ namespace syzygy::migration::drop_rule {
 bool declares_copy(const Statement& statement);
 bool declares_copies(Dialect dialect, const Script& script);
 
+struct Declaration {
+  std::string reason;
+  bool is_about_copy = false;  // otherwise it only says that the values may be discarded
+};
+
 // The statements of a migration as its author wrote them.
 class AuthorsFile {
  public:
@@ -25,11 +30,9 @@ class AuthorsFile {
   // Each is nullptr if there is none.
   [[nodiscard]] const Statement* at(Place place) const;
   [[nodiscard]] const Statement* source_of(const Action& of_step);
-  // The place of the next statement.
-  [[nodiscard]] Place end_of(const Statement& statement) const;
 
-  // The reasons of the comments that answer for a drop by that statement, which may be nullptr.
-  [[nodiscard]] std::vector<std::string> reasons_for(const Statement* statement) const;
+  // The comments that answer for a drop by that statement, which may be nullptr.
+  [[nodiscard]] std::vector<Declaration> declarations_for(const Statement* statement) const;
 
  private:
   Dialect dialect_;

@@ -1,7 +1,10 @@
 #include "migration/rules/drops/doubts.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
+
+#include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {
@@ -29,30 +32,37 @@ bool skips_rows(const Flow& flow, HolderId source) {
 
 std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
   if (drop.kind == Removal::Kind::kDynamicDrop) return Doubt{Doubt::Kind::kUnknownObject, drop.site};
+  const bool is_handed_over = drop.kind == Removal::Kind::kDrop && trace_.handovers.contains(drop.holder);
+  // Where the renamed table is dropped too, that statement has the question.
+  if (drop.action.is<op::Rename, op::SetSchema>() && (!is_handed_over || holder(drop.holder).dropped))
+    return std::nullopt;
 
   // Removed: nothing reads it to write elsewhere, and nothing could take its place. Of values that are only deleted or
   // overwritten, the rule covers those that the release has copied.
   std::optional<Doubt> doubt = copy_by_release(drop);
-  if (drop.kind == Removal::Kind::kDrop) {
+  if (is_handed_over) {
+    if (!doubt) doubt.emplace().site = drop.site;
+    doubt->kind = Doubt::Kind::kHandedOver;
+  } else if (drop.kind == Removal::Kind::kDrop) {
     if (!doubt) doubt = earlier_copy(drop);
     if (!doubt) doubt = replacement(drop);
+    if (!doubt) doubt = incoming_trigger(drop);
     if (!doubt) doubt = unread_code(drop);
   }
   if (!doubt) return std::nullopt;
 
   const auto carried = [&](HolderId part) { return is_carried(part, drop); };
-  if (!drop.parts.empty() && std::ranges::all_of(drop.parts, carried)) return std::nullopt;
+  if (!is_handed_over && !drop.parts.empty() && std::ranges::all_of(drop.parts, carried)) return std::nullopt;
 
-  if (is_declared(drop.holder, [&](std::size_t migration) { return release_.contains(migration); }))
-    return std::nullopt;
+  doubt->is_declared = is_declared(drop.holder, [&](std::size_t migration) { return release_.contains(migration); });
   return doubt;
 }
 
 Judge::Judge(const Trace& trace) : trace_(trace) {
-  for (const Run& run : trace.runs) {
+  for (const Run& run : std::span(trace.runs).subspan(trace.first_run)) {
     if (run.in_release) release_.insert(run.first_step);
   }
-  for (HolderId id = 0; id < trace.holders.size(); ++id) {
+  for (HolderId id = trace.first_holder; id < trace.holders.size(); ++id) {
     const Holder& one = holder(id);
     const bool is_added = one.added && trace.in_release(*one.added) && outlasts_release(id);
     if (!is_added || one.is_generated || one.is_partition || (one.table != id && trace.is_new(one.table))) continue;
@@ -84,7 +94,7 @@ std::optional<HolderId> Judge::destination_of(const Flow& flow, HolderId source,
   return lasts ? std::optional(target) : std::nullopt;
 }
 
-const std::vector<Judge::Copy>& Judge::copies_of(HolderId source) {
+const std::vector<Copy>& Judge::copies_of(HolderId source) {
   const auto [entry, is_first_use] = copies_.try_emplace(source);
   if (!is_first_use) return entry->second;
   const HolderId table = holder(source).table;
@@ -102,12 +112,50 @@ const std::vector<Judge::Copy>& Judge::copies_of(HolderId source) {
   return entry->second;
 }
 
-// No release can have written the copy, and old code cannot write between the copy and the drop. Split would separate
-// the statements of a migration without a stage, and the drop of a type takes the copy's column too.
+bool Judge::writes_into(const Trigger& trigger, HolderId id) const {
+  const Holder& written = holder(id);
+  return std::ranges::any_of(trigger.flows, [&](const Flow& flow) {
+    if (flow.kind == Kind::kDelete || holder(flow.target).table != written.table) return false;
+    if (written.table == id || flow.target == id) return true;
+    return flow.target == written.table &&
+           may_insert_column(trigger.code, holder(written.table).name.name, written.column);
+  });
+}
+
+// New code does not name what its release drops, but may reach it in these ways.
+bool Judge::is_written_after_deployment(const Removal& drop, const Flow& copy) const {
+  const Holder& source = holder(drop.holder);
+  const auto old_name = trace_.old_names.find(drop.holder);
+  const auto takes_name = [&](HolderId id) {
+    return id != drop.holder && holder(id).table == source.table &&
+           holder(id).column == (old_name != trace_.old_names.end() ? old_name->second : source.column);
+  };
+  if (drop.kind != Removal::Kind::kDrop || source.is_partition || trace_.handovers.contains(drop.holder) ||
+      std::ranges::any_of(entries_of(additions_, source.table), takes_name) ||
+      std::ranges::any_of(trace_.old_names, [&](const auto& renamed) { return takes_name(renamed.first); }) ||
+      trace_.reads(copy.behind_views, drop.holder))
+    return true;
+  for (const auto& [table, triggers] : trace_.triggers) {
+    const bool is_own_table = table == source.table;
+    const auto may_write = [&](const Trigger& one) {
+      return is_active(one, copy.site) &&
+             (one.has_hidden_code || (is_own_table && one.code.empty()) || writes_into(one, drop.holder));
+    };
+    if (table != drop.holder && std::ranges::any_of(triggers, may_write)) return true;
+  }
+  return false;
+}
+
+// No release can have written the copy, and none can write the source between the copy and the drop. A weaker lock
+// would deadlock with a transaction that reads and then writes. The drop of a type takes the copy's column too.
 bool Judge::is_archive(const Copy& copy, const Removal& drop) const {
+  const Flow& flow = *copy.flow;
   const std::optional<Site>& created = holder(holder(copy.destination).table).added;
   const bool takes_type = drop.action.cascade && drop.action.is<op::Drop>() && holder(drop.holder).table != drop.holder;
-  return !takes_type && created && created->transaction == drop.site.transaction && trace_.runs[drop.site.run].stage;
+  const bool is_atomic =
+      created && created->transaction == drop.site.transaction && flow.site.transaction == drop.site.transaction;
+  if (takes_type || !is_atomic || !trace_.is_late(drop.site) || trace_.handovers.contains(drop.holder)) return false;
+  return flow.locked.contains(holder(drop.holder).table) || !is_written_after_deployment(drop, flow);
 }
 
 bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
@@ -187,6 +235,17 @@ bool Judge::is_declared(HolderId source, const std::function<bool(std::size_t)>&
 
 // ---- why it is not simply removed
 
+// A condition alone moves values only into something new, as in SET state = 'paid' WHERE is_paid. What a trigger of the
+// base reads, as for an audit log, is no evident move either.
+bool Judge::loses_writes(const Copy& copy, const Removal& drop) const {
+  const Flow& flow = *copy.flow;
+  const bool is_new = trace_.is_new(copy.destination);
+  const bool moves = flow.writer && flow.kind != Kind::kDelete && (is_new || (copy.has_values && !flow.by_trigger));
+  const bool is_alone = trace_.has_one_writer && is_new && flow.site.transaction == drop.site.transaction &&
+                        trace_.handovers.contains(drop.holder);
+  return drop.kind == Removal::Kind::kDrop && moves && !is_alone && !(copy.is_forwarded && copy.is_copied_back);
+}
+
 std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
   std::vector<const Copy*> copies;
   for (const Copy& copy : copies_of(drop.holder)) {
@@ -205,22 +264,54 @@ std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
   const bool is_partial = drop.kind == Removal::Kind::kDrop && is_in_row && first.has_values &&
                           !first.flow->by_trigger && std::ranges::none_of(copies, has_all_rows);
   Doubt doubt{is_partial ? Doubt::Kind::kPartlyCopied : Doubt::Kind::kCopied, first.flow->site, first.destination};
-  for (const Copy* copy : copies) doubt.copies.push_back(copy->flow);
+  doubt.archive_needs_lock = !trace_.has_one_writer && is_written_after_deployment(drop, *first.flow);
+  const auto lasting = [&](const Trigger& trigger) { return lasts_through_rollout(trigger); };
+  for (const Copy* one : copies) {
+    Copy& copy = doubt.copies.emplace_back(*one);
+    copy.is_forwarded = passes_on(drop.holder, copy.destination, false, [&](const Trigger& trigger) {
+      return lasting(trigger) && is_active(trigger, copy.flow->site);
+    });
+    copy.is_copied_back = passes_on(copy.destination, drop.holder, false, lasting);
+    if (doubt.lossy_copy == nullptr && loses_writes(copy, drop)) doubt.lossy_copy = copy.flow;
+  }
   return doubt;
 }
 
+// A copy after the deployment, without triggers, belongs to a release whose code writes both places. With triggers,
+// nothing shows that the code switched before they ended.
 std::optional<Doubt> Judge::earlier_copy(const Removal& drop) {
+  const auto remains = [&](const Trigger& trigger) {
+    return !trace_.in_release(trigger.created) && (!trigger.ended || trace_.in_release(*trigger.ended));
+  };
   for (const Copy& copy : copies_of(drop.holder)) {
-    const Site& site = copy.flow->site;
-    if (trace_.in_release(site) || trace_.is_late(site) || copy.flow->by_trigger || !copy.has_values) continue;
-    const auto kept_it_current = [&](const Trigger& trigger) {
-      return is_active(trigger, site) &&
-             (!trigger.ended || trace_.is_late(*trigger.ended) || trace_.in_release(*trigger.ended));
-    };
+    const Flow& flow = *copy.flow;
+    const Site& site = flow.site;
     const auto is_its_migration = [&](std::size_t migration) { return migration == trace_.runs[site.run].first_step; };
-    if (passes_on(drop.holder, copy.flow->target, false, kept_it_current) || is_declared(drop.holder, is_its_migration))
-      continue;
-    return Doubt{Doubt::Kind::kCopiedEarlier, site, copy.destination};
+    if (trace_.in_release(site) || is_declared(drop.holder, is_its_migration)) continue;
+    const auto is_followed = [&](const TriggerFilter& counts) {
+      return passes_on(drop.holder, flow.target, false, counts);
+    };
+    const auto since_copy = [&](const Trigger& trigger) { return is_active(trigger, site); };
+    if (is_followed(since_copy)) {
+      if (!is_followed(
+              [&](const Trigger& trigger) { return remains(trigger) && (flow.by_trigger || since_copy(trigger)); }))
+        return Doubt{Doubt::Kind::kCopyEnded, site, copy.destination};
+    } else if (copy.has_values && !flow.by_trigger && !trace_.is_late(site)) {
+      return Doubt{Doubt::Kind::kCopiedEarlier, site, copy.destination};
+    }
+  }
+  return std::nullopt;
+}
+
+// Such a trigger is one half of a move.
+std::optional<Doubt> Judge::incoming_trigger(const Removal& drop) const {
+  for (const auto& [table, triggers] : trace_.triggers) {
+    for (const Trigger& trigger : triggers) {
+      if (trace_.in_release(trigger.created) && !trigger.of_split && table != drop.holder &&
+          writes_into(trigger, drop.holder))
+        return Doubt{
+            .kind = Doubt::Kind::kWrittenInto, .site = trigger.created, .other = table, .trigger = trigger.name};
+    }
   }
   return std::nullopt;
 }

@@ -15,37 +15,48 @@
 
 namespace syzygy::migration::drop_rule {
 
+// A flow whose values reach another place, which outlasts the release.
+struct Copy {
+  const Flow* flow = nullptr;
+  HolderId destination = 0;
+  bool has_values = false;  // it reads more than a key or a condition
+  // Only in a Doubt: whether triggers copy each write during the rollout, in that direction.
+  bool is_forwarded = false;
+  bool is_copied_back = false;
+};
+
 // Why the values may be needed somewhere, and may not get there.
 struct Doubt {
   enum class Kind : std::uint8_t {
     kCopied,         // by the release, and no triggers keep both places current
     kPartlyCopied,   // only from some rows
     kCopiedEarlier,  // before the deployment of an earlier release, once
+    kCopyEnded,      // triggers kept an earlier release's copy current, and no longer do
+    kHandedOver,     // another relation takes the table's name
+    kWrittenInto,    // by a trigger of the release, and nothing copies them out
     kUnreadCode,     // may copy them
     kReplaced,       // the release adds something that could take their place
     kUnknownObject,  // dynamic SQL drops it
   };
 
   Kind kind = Kind::kCopied;
-  Site site = {};                        // of the copy, the code or the addition
-  HolderId other = 0;                    // the copy's destination, or the addition
-  std::vector<const Flow*> copies = {};  // the release's; the first is at `site`
+  Site site = {};                    // of the copy, the code or the addition
+  HolderId other = 0;                // the copy's destination, or the addition
+  std::vector<Copy> copies = {};     // the release's; the first is at `site`
+  const Flow* lossy_copy = nullptr;  // one of them that evidently moves the values, without triggers in both directions
+  std::string trigger = {};          // of kWrittenInto
+  bool archive_needs_lock = false;   // running code may write the source even after the deployment
+  bool is_declared = false;          // by a comment on a copy
 };
 
 class Judge {
  public:
   explicit Judge(const Trace& trace);
 
-  // Nullopt if the drop is harmless. It does not consider the comments of the drop's own statement.
+  // Nullopt if the drop is harmless. No comment makes it so.
   std::optional<Doubt> doubt_about(const Removal& drop);
 
  private:
-  // A flow whose values reach another place, which outlasts the release.
-  struct Copy {
-    const Flow* flow = nullptr;
-    HolderId destination = 0;
-    bool has_values = false;  // it reads more than a key or a condition
-  };
   using TriggerFilter = std::function<bool(const Trigger&)>;
 
   [[nodiscard]] const Holder& holder(HolderId id) const { return trace_.holders[id]; }
@@ -53,6 +64,9 @@ class Judge {
   [[nodiscard]] std::optional<HolderId> destination_of(const Flow& flow, HolderId source,
                                                        std::set<HolderId>& seen) const;
   const std::vector<Copy>& copies_of(HolderId source);
+  [[nodiscard]] bool writes_into(const Trigger& trigger, HolderId id) const;
+  [[nodiscard]] bool is_written_after_deployment(const Removal& drop, const Flow& copy) const;
+  [[nodiscard]] bool loses_writes(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_archive(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool counts_against(const Copy& copy, const Removal& drop) const;
 
@@ -65,6 +79,7 @@ class Judge {
   std::optional<Doubt> earlier_copy(const Removal& drop);
   [[nodiscard]] std::optional<Doubt> unread_code(const Removal& drop) const;
   std::optional<Doubt> replacement(const Removal& drop);
+  [[nodiscard]] std::optional<Doubt> incoming_trigger(const Removal& drop) const;
 
   const Trace& trace_;
   std::set<std::size_t> release_;                        // its migrations, as Run::first_step

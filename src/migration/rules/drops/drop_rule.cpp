@@ -2,28 +2,29 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "base/join.h"
-#include "base/shell.h"
+#include "migration/rules/drops/advice.h"
 #include "migration/rules/drops/declarations.h"
-#include "migration/rules/drops/doubts.h"
-#include "migration/rules/rules.h"
-#include "migration/rules/table_move.h"
+#include "migration/rules/drops/forms.h"
+#include "migration/rules/drops/history.h"
+#include "migration/rules/step_origins.h"
 #include "migration/source/steps.h"
 #include "migration/sql/deduplication.h"
-#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace drop_rule {
 namespace {
 
-constexpr const char* kCopyBothWays = "copy every row, and let triggers copy in both directions until the drop";
-
 bool may_remove_values(const Action& action) {
   const ObjectKind kind = action.object.kind;
   return action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::AlterColumnType, op::Call,
                    op::HiddenCode>() ||
+         (action.is<op::RenameObject, op::SetSchema>() &&
+          (kind == ObjectKind::kTable || kind == ObjectKind::kSchema)) ||
          (action.is<op::Drop>() && (kind == ObjectKind::kTable || action.cascade));
 }
 
@@ -35,169 +36,32 @@ bool may_remove_values(Dialect dialect, const Migration& migration) {
   });
 }
 
-// Writes the question about one statement.
-class Wording {
- public:
-  Wording(Dialect dialect, const std::vector<Migration>& migrations, const Trace& trace, const Removal& drop,
-          const Doubt& doubt)
-      : dialect_(dialect), migrations_(migrations), trace_(trace), drop_(drop), doubt_(doubt) {}
-
-  void write(DropQuestion& question) const {
-    question.answer = &kDroppedData;
-    question.question = kDroppedData.ruling.question;
-    switch (doubt_.kind) {
-      case Doubt::Kind::kCopied:
-        return write_copy(question);
-      case Doubt::Kind::kPartlyCopied:
-        question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
-        question.question = "May the other values be discarded?";
-        question.instead = edit_fix("copy every row: the condition may name only the copy's inputs and its target");
-        question.is_specific = true;
-        return;
-      case Doubt::Kind::kCopiedEarlier:
-        question.answer = &kCopyLosesWrites;
-        question.problem = act() + ". " + there() + " copied it to " + other() +
-                           " before an earlier deployment, and missed what old code wrote afterwards";
-        question.question = "Is the copy complete nevertheless?";
-        question.instead = edit_fix("correct the rows that differ, and drop it in a later release");
-        return;
-      case Doubt::Kind::kUnreadCode:
-        question.problem = act() + ", and " + there() + " runs code that Syzygy cannot read, which may copy it";
-        question.instead = edit_fix("write that code as plain SQL, or move the drop to a later release");
-        return;
-      case Doubt::Kind::kReplaced:
-        question.problem = act() + ", and the release adds " + other() + ", which could replace it";
-        question.instead = way_to_keep();
-        return;
-      case Doubt::Kind::kUnknownObject:
-        question.problem = "may drop tables or columns that it does not name";
-        question.question = "May their values be discarded?";
-        question.instead = edit_fix("drop each of them with a statement of its own");
-        return;
-    }
-  }
-
- private:
-  [[nodiscard]] const Holder& holder(HolderId id) const { return trace_.holders[id]; }
-  [[nodiscard]] std::string described(HolderId id) const {
-    const std::string table = describe(holder(holder(id).table).name);
-    return holder(id).table == id ? table : "column " + holder(id).column + " of " + table;
-  }
-  [[nodiscard]] std::string other() const { return described(doubt_.other); }
-  [[nodiscard]] std::string act() const {
-    const char* verb = drop_.kind == Removal::Kind::kDelete      ? "deletes rows of "
-                       : drop_.kind == Removal::Kind::kOverwrite ? "overwrites "
-                                                                 : "drops ";
-    return verb + described(drop_.holder);
-  }
-  // The author cannot edit a steps file.
-  [[nodiscard]] std::string there() const {
-    const Run& run = trace_.runs[doubt_.site.run];
-    const std::string& file = original_of(migrations_[run.migration]).up.path;
-    return file == run.script->path ? file + ":" + std::to_string(doubt_.site.place.line) : file;
-  }
-
-  void write_copy(DropQuestion& question) const {
-    question.answer = &kCopyLosesWrites;
-    question.problem = act() + ", which " + there() + " reads to write " + other() +
-                       ". No triggers keep both current, so a write during the rollout can be lost";
-    question.question = "Is it certain that nothing writes either of them until then?";
-    question.instead = edit_fix(kCopyBothWays);
-    const Flow& copy = *doubt_.copies.front();
-    const Run& run = trace_.runs[copy.site.run];
-    const Holder& target = holder(copy.target);
-    if (drop_.action.is<op::DropColumn>() && copy.kind == RowWrite::Kind::kUpdate && !copy.by_trigger &&
-        !trace_.is_new(copy.target))
-      question.instead = move_over_releases("a JSON key or an existing column");
-    const bool fills_new_column = dialect_ == Dialect::kPostgres && copy.kind == RowWrite::Kind::kUpdate &&
-                                  target.table == holder(drop_.holder).table && trace_.is_new(copy.target);
-    const auto is_of_row = [&](HolderId id) {
-      const HolderId table = holder(id).table;
-      return table == id || table == target.table || holder(table).is_partition;
-    };
-    if (!fills_new_column || copy.by_trigger || copy.is_uncertain || !std::ranges::all_of(copy.all.named, is_of_row))
-      return;
-    if (origin_of(dialect_, run.script->text) != FileOrigin::kAuthor) {
-      if (std::ranges::any_of(doubt_.copies, &Flow::by_trigger)) write_one_way_copy(question);
-    } else if (target.added->run == copy.site.run) {
-      question.fill = run.migration;
-      if (run.migration != question.migration)
-        question.instead = {Fix::Kind::kCommand, "", "syzygy split " + for_shell(run.script->path)};
-    } else {
-      question.instead = edit_fix("add and fill the new column in one migration, and run syzygy split on it");
-    }
-  }
-
-  void write_one_way_copy(DropQuestion& question) const {
-    question.answer = &kOneWayCopy;
-    question.problem =
-        act() + ", from which a trigger computes " + other() +
-        ". Nothing copies back, so old code reads outdated values, and a write that sets one again is lost";
-    question.question = kMayLoseWrites;
-    const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
-    const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
-    question.instead = split_fix("copy back", flag);
-    if (fill.steps_file && fill.steps_file != migrations_[question.migration].steps_file)
-      question.instead = {Fix::Kind::kCommand, "copy back", fill.steps_file->split_command() + " " + flag};
-    question.is_specific = true;
-  }
-
-  [[nodiscard]] Fix way_to_keep() const {
-    const Holder& dropped = holder(drop_.holder);
-    const Holder& added = holder(doubt_.other);
-    const std::string replace = "replace the drop and the addition with";
-    const std::string alter = "ALTER TABLE " + sql_name(holder(dropped.table).name) + " RENAME ";
-    if (dropped.table == drop_.holder && added.table == doubt_.other) {
-      if (added.name == dropped.name) return edit_fix("keep the table, and change it with ALTER TABLE");
-      return edit_fix(replace, alter + "TO " + sql_name(added.name.name) + ";");
-    }
-    if (dropped.table != added.table) return edit_fix(kCopyBothWays);
-    if (added.column == dropped.column) return edit_fix("keep the column, and change it with ALTER TABLE");
-    return edit_fix("copy it with an UPDATE, or " + replace,
-                    alter + "COLUMN " + sql_name(dropped.column) + " TO " + sql_name(added.column) + ";");
-  }
-
-  Dialect dialect_;
-  const std::vector<Migration>& migrations_;
-  const Trace& trace_;
-  const Removal& drop_;
-  const Doubt& doubt_;
-};
-
 // Collects the doubts about each statement of an author, and leaves out those that a comment answers.
 class Questions {
  public:
-  Questions(Dialect dialect, const std::vector<Migration>& migrations, const Trace& trace)
-      : dialect_(dialect), migrations_(migrations), trace_(trace), judge_(trace) {}
+  Questions(const std::vector<Migration>& migrations, const std::vector<bool>& pending, const VerdictOptions& options,
+            const History& history)
+      : migrations_(migrations), pending_(pending), options_(options), history_(history) {}
 
   void add(const Removal& drop) {
     std::optional<Doubt> doubt = judge_.doubt_about(drop);
-    if (!doubt && drop.kind != Removal::Kind::kDrop) return;
+    if (doubt && doubt->is_declared) doubt.reset();
+    if (!doubt && !drop.action.is<op::Drop, op::DropColumn>()) return;
     const Run& run = trace_.runs[drop.site.run];
-    const Migration& migration = migrations_[run.migration];
-    AuthorsFile& file = files_.try_emplace(run.first_step, dialect_, original_of(migration).up).first->second;
-    const Statement* statement = migration.step > 0 ? file.source_of(drop.action) : file.at(drop.site.place);
+    AuthorsFile& file = files_.try_emplace(run.first_step, options_.dialect, *run.original).first->second;
+    const Statement* statement = run.script != run.original ? file.source_of(drop.action) : file.at(drop.site.place);
     const Place place = statement != nullptr ? statement->place : Place{0, drop.site.order};
     Dropping& dropping = statements_.try_emplace({run.first_step, place}, Dropping{&file, statement}).first->second;
     ++dropping.objects;
     if (doubt) dropping.doubts.emplace_back(&drop, std::move(*doubt));
   }
 
-  std::vector<DropQuestion> take() {
-    std::vector<DropQuestion> questions;
+  std::vector<DropQuestion> take() && {
     for (auto& [place, dropping] : statements_) {
-      const std::vector<std::string> reasons = dropping.file->reasons_for(dropping.statement);
-      const bool needs_names = dropping.objects > 1;
-      std::erase_if(dropping.doubts, [&](const auto& one) {
-        const std::string name = name_of(*one.first);
-        return std::ranges::any_of(
-            reasons, [&](const std::string& reason) { return !needs_names || name.empty() || mentions(reason, name); });
-      });
-      if (dropping.doubts.empty()) continue;
-      DropQuestion& question = questions.emplace_back(question_about(dropping));
-      if (!reasons.empty()) question.problem += ". The reason of the ignore comment does not name " + question.names;
+      remove_answered(dropping);
+      ask_about(dropping);
     }
-    return questions;
+    return std::move(questions_);
   }
 
  private:
@@ -206,7 +70,11 @@ class Questions {
     const Statement* statement = nullptr;
     std::size_t objects = 0;
     std::vector<std::pair<const Removal*, Doubt>> doubts = {};
+    std::string names = {};   // as in DropQuestion
+    std::string remark = {};  // why its comment is no answer
   };
+
+  [[nodiscard]] std::size_t migration_at(const Site& site) const { return trace_.runs[site.run].migration; }
 
   [[nodiscard]] std::string name_of(const Removal& drop) const {
     if (drop.kind == Removal::Kind::kDynamicDrop) return {};
@@ -214,34 +82,102 @@ class Questions {
     return holder.table == drop.holder ? holder.name.name : holder.column;
   }
 
-  [[nodiscard]] DropQuestion::Span span_of(const Site& site) const {
-    const Run& run = trace_.runs[site.run];
-    return {migrations_[run.migration].id, run.script->path, site.place, site.next};
+  // An unrelated addition may have forced a comment that the values may go, so that does not accept a lossy copy.
+  void remove_answered(Dropping& dropping) const {
+    const std::vector<Declaration> declarations = dropping.file->declarations_for(dropping.statement);
+    for (auto& [drop, doubt] : std::exchange(dropping.doubts, {})) {
+      const std::string name = dropping.objects > 1 ? name_of(*drop) : "";
+      bool may_discard = false;
+      bool may_lose_writes = false;
+      for (const Declaration& one : declarations) {
+        if (name.empty() || mentions(one.reason, name)) (one.is_about_copy ? may_lose_writes : may_discard) = true;
+      }
+      if (may_lose_writes || (may_discard && doubt.lossy_copy == nullptr)) continue;
+      if (may_discard && doubt.kind == Doubt::Kind::kPartlyCopied) doubt.kind = Doubt::Kind::kCopied;
+      if (!name.empty()) append_item(dropping.names, ", ", name);
+      if (!declarations.empty()) {
+        dropping.remark = may_discard ? ". The drop's ignore comment accepts only that the source is discarded"
+                                      : ". The reason of the ignore comment does not name " + dropping.names;
+      }
+      dropping.doubts.emplace_back(drop, std::move(doubt));
+    }
   }
 
-  [[nodiscard]] DropQuestion question_about(const Dropping& dropping) const {
-    const auto& [drop, doubt] = dropping.doubts.front();
-    DropQuestion question{.migration = trace_.runs[drop->site.run].migration, .place = drop->site.place};
-    Wording(dialect_, migrations_, trace_, *drop, doubt).write(question);
-    const Migration& migration = migrations_[question.migration];
-    if (const Statement* statement = dropping.statement) {
-      if (migration.step > 0) question.origin = {statement->place, statement->text};
-      question.statement = {migration_id(migration.id), original_of(migration).up.path, statement->place,
-                            dropping.file->end_of(*statement)};
+  // One question for each form. Of the doubts without one, a statement needs only the worst.
+  void ask_about(const Dropping& dropping) {
+    std::optional<DropQuestion> plain;
+    bool is_asked = false;
+    bool is_refused = false;
+    for (const auto& [drop, doubt] : dropping.doubts) {
+      DropQuestion question = question_at(drop->site, dropping, *drop, doubt);
+      const bool is_judged = pending_[question.migration];
+      for (const Form& form : forms_.of(*drop, doubt, orm_of(migrations_[question.migration]))) {
+        if (form.copy == nullptr && !dropping.remark.empty() && doubt.lossy_copy != nullptr) continue;
+        question.is_certain = question.is_certain || form.is_certain;
+        if ((is_judged && question.is_specific) || !pending_[migration_at(form.site)] || is_off(*form.rule)) continue;
+        is_asked = true;
+        is_refused = is_refused || question.is_loss();
+        if (asked_.emplace(form.site.run, form.site.place, form.message).second)
+          questions_.push_back(question_of(form, dropping, *drop, doubt));
+      }
+      if (is_judged && (!plain || (question.is_loss() && !plain->is_loss()))) plain = std::move(question);
     }
-    for (const auto& [one, its_doubt] : dropping.doubts) {
-      if (dropping.objects > 1 && !name_of(*one).empty()) append_item(question.names, ", ", name_of(*one));
-      for (const Flow* copy : its_doubt.copies) question.copies.push_back(span_of(copy->site));
+    if (plain && (!is_asked || (plain->is_loss() && !is_refused))) questions_.push_back(std::move(*plain));
+  }
+
+  [[nodiscard]] bool is_off(const Rule& rule) const {
+    const auto severity = options_.severities.find(std::string(rule.id));
+    return severity != options_.severities.end() && severity->second == Severity::kOff;
+  }
+
+  [[nodiscard]] DropQuestion question_at(const Site& site, const Dropping& dropping, const Removal& drop,
+                                         const Doubt& doubt) const {
+    DropQuestion question{.migration = migration_at(site), .place = site.place, .drop = migration_at(drop.site)};
+    advise(options_.dialect, migrations_, history_, drop, doubt, question);
+    question.problem += dropping.remark;
+    if (doubt.lossy_copy != nullptr) question.lossy_copy = migration_at(doubt.lossy_copy->site);
+    const Migration& migration = migrations_[question.migration];
+    if (site.order == drop.site.order) {
+      question.names = dropping.names;
+      if (migration.step > 0 && dropping.statement != nullptr)
+        question.origin = {dropping.statement->place, dropping.statement->text};
+    } else if (migration.step > 0) {
+      question.origin = StepOrigins(options_.dialect, original_of(migration)).origin_at(migration, site.place);
     }
     return question;
   }
 
-  Dialect dialect_;
+  [[nodiscard]] DropQuestion question_of(const Form& form, const Dropping& dropping, const Removal& drop,
+                                         Doubt doubt) const {
+    if (form.copy != nullptr) {
+      doubt.kind = Doubt::Kind::kCopied;
+      if (!form.copy->flow->by_trigger) doubt.copies.insert(doubt.copies.begin(), *form.copy);
+    }
+    DropQuestion question = question_at(form.site, dropping, drop, doubt);
+    question.answer = form.rule;
+    question.problem = form.message + form.consequence + dropping.remark;
+    question.question = form.rule->ruling.question;
+    question.has_form = true;
+    question.is_certain = form.is_certain;
+    if (form.copy == nullptr) {
+      question.instead = edit_fix(form.way_to_keep);
+      question.split_has_recipe = false;
+      question.archive.reset();
+    }
+    return question;
+  }
+
   const std::vector<Migration>& migrations_;
-  const Trace& trace_;
-  Judge judge_;
+  const std::vector<bool>& pending_;
+  const VerdictOptions& options_;
+  const History& history_;
+  const Trace& trace_ = history_.trace;
+  Judge judge_{trace_};
+  Forms forms_{trace_, {options_.dialect, history_.schema}};
   std::map<std::size_t, AuthorsFile> files_;                      // by Run::first_step
   std::map<std::pair<std::size_t, Place>, Dropping> statements_;  // by that, and by their place in the file
+  std::set<std::tuple<std::size_t, Place, std::string>> asked_;   // one copy may serve several drops
+  std::vector<DropQuestion> questions_;
 };
 
 // About the drops of the migrations[i] with dropping[i].
@@ -252,25 +188,19 @@ std::vector<DropQuestion> questions_about(const std::vector<bool>& dropping, con
   for (std::size_t i = 0; i < migrations.size() && !may_drop; ++i)
     may_drop = dropping[i] && may_remove_values(options.dialect, migrations[i]);
   if (!may_drop) return {};
-  const Trace trace = trace_of(options.dialect, migrations, release, pending, options.stages, options.quit);
-  Questions questions(options.dialect, migrations, trace);
+  const History history = history_of(migrations, release, pending, options);
+  const Trace& trace = history.trace;
+  Questions questions(migrations, pending, options, history);
   for (const Removal& drop : trace.removals) {
     if (dropping[trace.runs[drop.site.run].migration]) questions.add(drop);
   }
-  return questions.take();
+  return std::move(questions).take();
 }
 
 }  // namespace
 }  // namespace drop_rule
 
-bool DropQuestion::Span::contains(const Objection& objection) const {
-  return objection.id == id && objection.file == file && begin <= objection.place && objection.place < end;
-}
-
-bool explains_drops(const Rule& rule) {
-  return &rule == &kReplacedColumn || &rule == &kCopyLosesWrites || &rule == &kFillLosesWrites ||
-         &rule == &kOverwrittenWrites || &rule == &kOneWayCopy;
-}
+bool explains_drops(const Rule& rule) { return drop_rule::is_form(rule); }
 
 std::vector<DropQuestion> questions_about_drops(const std::vector<Migration>& migrations,
                                                 const std::vector<bool>& pending, const VerdictOptions& options) {
@@ -282,10 +212,8 @@ std::vector<DropQuestion> questions_about_drops(const std::vector<Migration>& mi
   // `split` judges one file, and a later one may drop the source of its copy.
   std::vector<bool> later(migrations.size());
   for (std::size_t i = migrations.size(); i > 0 && !pending[i - 1]; --i) later[i - 1] = release[i - 1] = true;
-  for (DropQuestion& question : drop_rule::questions_about(later, migrations, release, pending, options)) {
-    question.is_specific = false;
+  for (DropQuestion& question : drop_rule::questions_about(later, migrations, release, pending, options))
     questions.push_back(std::move(question));
-  }
   return questions;
 }
 

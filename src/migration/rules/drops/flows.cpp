@@ -32,11 +32,8 @@ void Flows::begin_migration(const std::vector<RowWrite>& fills) {
 
 void Flows::end_run(const Site& site) {
   skips_triggers_ = false;
-  for (const HolderId table : std::exchange(toggled_, {})) {
-    for (const auto& [name, live] : live_[table]) {
-      std::optional<Site>& ended = trace_.triggers[table][live.index].ended;
-      if (live.is_disabled && !ended) ended = site;
-    }
+  for (const KnownTriggers::Id id : std::exchange(changed_, {})) {
+    if (!known_.history()[id].fires_for_application() && !period_of(id).ended) period_of(id).ended = site;
   }
 }
 
@@ -95,9 +92,9 @@ HolderId Flows::add(const RowWrite& write, const RowWrites& code, HolderId table
 
 // The backfill of a move to another table only touches the rows, and split's own trigger copies each of them.
 void Flows::fill_through_triggers(HolderId table, const Site& site) {
-  for (const auto& [name, live] : live_[table]) {
-    if (!live.of_split) continue;
-    for (Flow flow : trace_.triggers[table][live.index].flows) {
+  for (const Trigger& trigger : trace_.triggers[table]) {
+    if (!trigger.of_split || trigger.ended) continue;
+    for (Flow flow : trigger.flows) {
       flow.site = site;
       flow.is_uncertain = false;
       if (trace_.holders[flow.target].table != table) add(std::move(flow));
@@ -108,19 +105,21 @@ void Flows::fill_through_triggers(HolderId table, const Site& site) {
 // What a trigger writes can fire others.
 void Flows::fire(const RowWrite& write, const Flow& cause) {
   const Site site = cause.site;
-  std::set<std::pair<HolderId, std::string>> fired;
+  std::set<KnownTriggers::Id> fired;
   for (std::vector<Flow> causes{cause}; !causes.empty();) {
     const bool is_direct = fired.empty();
     const Flow next = std::move(causes.back());
     causes.pop_back();
     const HolderId table = trace_.holders[next.target].table;
-    for (const auto& [name, live] : live_[table]) {
-      const Trigger& trigger = trace_.triggers[table][live.index];
-      if (live.is_disabled || live.of_split || !fires_on(trigger, next) || !fired.emplace(table, name).second) continue;
-      const std::string& function = trigger.definition.function;
+    for (const auto& [known, period] : periods_[table]) {
+      const Trigger& trigger = trace_.triggers[table][period];
+      const bool is_enabled = !trigger.ended && known_.history()[known].fires_for_application();
+      if (!is_enabled || trigger.of_split || !fires_on(trigger, next) || !fired.insert(known).second) continue;
+      const CodeDefinition definition = with_current_function(known, trigger.definition);
+      const std::string& function = definition.function;
       if (trace_.in_release(site) && !function.empty() && !routines_.is_understood(function))
         trace_.unread.push_back(site);
-      for (Flow& flow : flows_of(trigger.definition, table, site, false)) {
+      for (Flow& flow : flows_of(definition, table, site, false)) {
         flow.is_bounded = write.is_bounded;
         flow.is_uncertain = flow.is_uncertain || cause.is_uncertain || !is_direct || write.column.empty();
         for (const HolderId id : holders_.resolve({write.value.relations, write.condition}, table, site.order).named) {
@@ -187,75 +186,62 @@ Reading Flows::read_by(const RowWrites& code, const Analysis& analysis, std::siz
   return holders_.resolve(names, std::nullopt, order);
 }
 
-void Flows::start(HolderId table, const std::string& name, Trigger trigger, bool of_split) {
-  end(table, name, trigger.created);
-  trigger.flows = flows_of(trigger.definition, table, trigger.created, of_split);
+CodeDefinition Flows::with_current_function(KnownTriggers::Id id, CodeDefinition definition) const {
+  const std::string& function = known_.history()[id].definition.function.name;
+  if (std::exchange(definition.function, function) != function) definition.body = sql_name(function) + "()";
+  return definition;
+}
+
+Trigger& Flows::period_of(KnownTriggers::Id id) {
+  const HolderId table = tables_.at(id);
+  return trace_.triggers[table][periods_[table].at(id)];
+}
+
+void Flows::start(KnownTriggers::Id id, Trigger trigger) {
+  const HolderId table = tables_.at(id);
+  trigger.definition = with_current_function(id, trigger.definition);
+  const std::string& function = trigger.definition.function;
+  trigger.name = known_.history()[id].name;
+  trigger.code = function.empty() ? trigger.definition.body : known_.history()[id].code;
+  trigger.has_hidden_code = !trigger.of_split && routines_.is_defined(function) && !routines_.is_understood(function);
+  trigger.flows = flows_of(trigger.definition, table, trigger.created, trigger.of_split);
   if (trace_.in_release(trigger.created)) {  // the application's writes fire it
     for (Flow flow : trigger.flows) {
       flow.is_uncertain = true;
       add(std::move(flow));
     }
-    const std::string& function = trigger.definition.function;
-    if (!of_split && !function.empty() && routines_.is_defined(function) && !routines_.is_understood(function))
-      trace_.unread.push_back(trigger.created);
+    if (trigger.has_hidden_code) trace_.unread.push_back(trigger.created);
   }
-  callers_[trigger.definition.function].emplace(table, name);
-  live_[table][name] = {.index = trace_.triggers[table].size(), .of_split = of_split};
+  periods_[table][id] = trace_.triggers[table].size();
   trace_.triggers[table].push_back(std::move(trigger));
 }
 
-void Flows::end(HolderId table, const std::string& name, const Site& site) {
-  const auto live = live_[table].extract(name);
-  if (!live) return;
-  std::optional<Site>& ended = trace_.triggers[table][live.mapped().index].ended;
-  if (!ended) ended = site;
-}
-
-void Flows::create_trigger(const Action& created, const CodeDefinition& definition, const Site& site, std::size_t since,
+void Flows::create_trigger(KnownTriggers::Id id, const CodeDefinition& definition, const Site& site, std::size_t since,
                            bool of_split) {
-  const HolderId table = holders_.table(created.on);
+  const KnownTrigger& known = known_.history()[id];
+  const HolderId table = tables_[id] = holders_.table(known.table);
   Trigger trigger{definition, {}, {}, site, since, std::nullopt};
-  if (const auto& columns = created.get<op::CreateTrigger>().fires_on_update) {
+  trigger.of_split = of_split;
+  if (const auto& columns = known.definition.fires_on_update) {
     for (const std::string& column : *columns) trigger.update_of.insert(holders_.column(table, column));
   }
-  start(table, created.object.name, std::move(trigger), of_split);
+  start(id, std::move(trigger));
 }
 
-void Flows::change_trigger(const Action& action, const Site& site) {
-  if (const auto* const toggle = action.as<op::ToggleTriggers>()) {
-    const HolderId table = holders_.table(action.table());
-    for (auto& [name, live] : live_[table]) {
-      if (action.part == name || action.part == "ALL" || action.part == "USER") live.is_disabled = !toggle->enable;
-    }
-    toggled_.insert(table);
-  } else if (action.is<op::Rename>()) {
-    const HolderId table = holders_.table(action.on);
-    auto live = live_[table].extract(action.object.name);
-    if (!live) return;
-    callers_[trace_.triggers[table][live.mapped().index].definition.function].emplace(table, new_name_of(action));
-    live_[table][new_name_of(action)] = live.mapped();
-  } else if (!action.on.name.empty()) {
-    end(holders_.table(action.on), action.object.name, site);
-  } else {  // SQLite does not name the table
-    for (const auto& [table, triggers] : live_) end(table, action.object.name, site);
-  }
-}
-
-void Flows::change_function(const Action& action, const Site& site) {
-  for (const auto& [table, name] : std::set(callers_[action.object.name])) {
-    const auto found = live_[table].find(name);
-    if (found == live_[table].end() || trace_.holders[table].dropped) continue;
-    const Live live = found->second;
-    Trigger trigger = trace_.triggers[table][live.index];
-    if (trigger.definition.function != action.object.name) continue;
-    end(table, name, site);
-    if (action.is<op::Drop>() || live.is_disabled) continue;
-    trigger.definition.function = name_after(action).name;
-    if (action.is<op::Rename>()) trigger.definition.body = sql_name(trigger.definition.function) + "()";
-    trigger.created = site;
-    trigger.since = site.order;
-    start(table, name, std::move(trigger), live.of_split);
-  }
+// A trigger that one run disables and enables again has missed no write of the application.
+bool Flows::change_trigger(KnownTriggers::Id id, const Site& site) {
+  if (!tables_.contains(id)) return false;
+  const KnownTrigger& known = known_.history()[id];
+  Trigger& period = period_of(id);
+  changed_.insert(id);
+  if (!period.ended && (known.is_dropped || known.code != period.code)) period.ended = site;
+  if (!period.ended || known.is_dropped || !known.fires_for_application()) return true;
+  Trigger next = period;
+  next.created = site;
+  next.since = site.order;
+  next.ended.reset();
+  start(id, std::move(next));
+  return true;
 }
 
 }  // namespace syzygy::migration::drop_rule

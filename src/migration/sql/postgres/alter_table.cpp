@@ -71,7 +71,8 @@ Operation table_command(std::string_view type, const JsonValue& command) {
   if (type == "AT_EnableRowSecurity" || type == "AT_ForceRowSecurity") return op::EnableRowSecurity{{}, security};
   if (type.ends_with("RowSecurity")) return op::DisableRowSecurity{{}, security};
   if (type.contains("Trig") || type.ends_with("Rule")) {
-    return op::ToggleTriggers{{}, !type.starts_with("AT_Disable"), type.ends_with("Rule")};
+    return op::ToggleTriggers{
+        {}, !type.starts_with("AT_Disable"), type.ends_with("Rule"), type.contains("Always"), type.contains("Replica")};
   }
   return changed_property(type, child(command, "def"));
 }

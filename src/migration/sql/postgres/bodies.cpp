@@ -227,7 +227,9 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Reading& 
   }
   if (body.opaque) body.actions.emplace_back(op::HiddenCode{{}, *body.opaque});
   if (!is_do) {
-    analysis.actions.back().as<op::CreateRoutine>()->parts = std::move(body.actions);
+    op::CreateRoutine& routine = *analysis.actions.back().as<op::CreateRoutine>();
+    routine.parts = std::move(body.actions);
+    routine.body = option_text(options, "as");
     return;
   }
   analysis.is_block = true;

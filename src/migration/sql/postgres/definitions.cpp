@@ -55,12 +55,26 @@ void read_view(const JsonValue& node, Reading& analysis) {
 }
 
 void read_trigger(const JsonValue& node, Reading& analysis) {
-  constexpr std::int64_t kUpdateEvent = 1 << 4;  // TRIGGER_TYPE_UPDATE
+  // The bits of pg_trigger.tgtype.
+  constexpr std::int64_t kBefore = 1 << 1;
+  constexpr std::int64_t kInsertEvent = 1 << 2;
+  constexpr std::int64_t kDeleteEvent = 1 << 3;
+  constexpr std::int64_t kUpdateEvent = 1 << 4;
   op::CreateTrigger trigger;
   trigger.or_replace = flag(node, "replace");
   trigger.is_constraint = flag(node, "isconstraint");
   trigger.for_each_row = flag(node, "row");
   if ((number(node, "events") & kUpdateEvent) != 0) trigger.fires_on_update = strings(list(node, "columns"));
+  trigger.fires_on_insert = (number(node, "events") & kInsertEvent) != 0;
+  trigger.fires_on_delete = (number(node, "events") & kDeleteEvent) != 0;
+  trigger.is_before = (number(node, "timing") & kBefore) != 0;
+  trigger.function = qualified(list(node, "funcname"), ObjectKind::kFunction);
+  trigger.arguments = strings(list(node, "args"));
+  node.walk([&](std::string_view key, const JsonValue& found) {
+    if (key == "ColumnRef" && list(found, "fields").size() == 2)
+      trigger.condition.push_back(string_of(list(found, "fields").back()));
+    return true;
+  });
   const ObjectName table = relation(child(node, "relation"));
   add(analysis, std::move(trigger), {ObjectKind::kTrigger, table.schema, text(node, "trigname")}).on = table;
 }

@@ -1,0 +1,292 @@
+#include "migration/rules/drops/advice.h"
+
+#include <algorithm>
+
+#include "base/join.h"
+#include "base/shell.h"
+#include "migration/rules/drops/history.h"
+#include "migration/rules/messages.h"
+#include "migration/rules/rules.h"
+#include "migration/rules/table_move.h"
+#include "migration/rules/text_to_enum.h"
+#include "migration/schema/types.h"
+#include "migration/source/steps.h"
+#include "migration/sql/split_output.h"
+
+namespace syzygy::migration::drop_rule {
+namespace {
+
+constexpr std::size_t kLeftBehindNamedMax = 15;
+constexpr const char* kCopyBothWays = "copy every row, and let triggers copy in both directions until the drop";
+// Without the row locks, the copy can bring back a value that is removed while it runs.
+constexpr const char* kCopyLockedRows =
+    "let triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
+constexpr const char* kAlterInstead = "keep the table, and change it with ALTER TABLE";
+
+// Empty if the type stays. A cast to a text type is left to the server, because an explicit one truncates.
+std::string retype_sql(const DroppedColumn& dropped, const Holder& successor) {
+  const std::string from = dropped.type.value_or("");
+  const std::string& to = successor.addition->get<op::AddColumn>().type;
+  if (dropped.dialect == Dialect::kSqlite || (!from.empty() && type_sql(from) == type_sql(to))) return {};
+  const std::string column = sql_name(successor.column);
+  const std::string sql =
+      "ALTER TABLE " + sql_name(dropped.drop.object) + " ALTER COLUMN " + column + " TYPE " + type_sql(to);
+  const std::string name = type_named(to).name;
+  const bool is_enum = dropped.schema.parts_of(type_named(to)) != nullptr;
+  if (name == "text" || name == "varchar" || name == "bpchar") return sql + ";";
+  if (!is_enum && !from.empty() && type_change(dropped.schema, from, type_sql(to)).alike) return sql + ";";
+  const char* through = !is_enum ? "" : to.ends_with("[]") ? "::text[]" : "::text";
+  return sql + " USING " + column + through + "::" + type_sql(to) + ";";
+}
+
+// Writes the question about one statement.
+class Wording {
+ public:
+  Wording(Dialect dialect, const std::vector<Migration>& migrations, const History& history, const Removal& drop,
+          const Doubt& doubt)
+      : dialect_(dialect),
+        migrations_(migrations),
+        trace_(history.trace),
+        schema_(history.schema),
+        drop_(drop),
+        doubt_(doubt) {}
+
+  void write(DropQuestion& question) const {
+    question.answer = &kDroppedData;
+    question.question = kDroppedData.ruling.question;
+    switch (doubt_.kind) {
+      case Doubt::Kind::kCopied:
+        return write_copy(question);
+      case Doubt::Kind::kPartlyCopied:
+        question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
+        question.question = "May the other values be discarded?";
+        question.instead = edit_fix("copy every row: the condition may name only the copy's inputs and its target");
+        question.is_specific = true;
+        return;
+      case Doubt::Kind::kCopiedEarlier:
+        question.answer = &kCopyLosesWrites;
+        question.problem = act() + ". " + there() + " copied it to " + other() +
+                           " before an earlier deployment, and missed what old code wrote afterwards";
+        question.question = "Is the copy complete nevertheless?";
+        question.instead = edit_fix("correct the rows that differ, and drop it in a later release");
+        return;
+      case Doubt::Kind::kCopyEnded:
+        return write_ended_copy(question);
+      case Doubt::Kind::kHandedOver:
+        return write_handover(question);
+      case Doubt::Kind::kWrittenInto:
+        question.problem = act() + ". Trigger " + doubt_.trigger + " on " + other() + " (" + there() +
+                           ") writes into it, but nothing copies its values out, so what old code writes there is lost";
+        question.instead = edit_fix(kCopyBothWays);
+        return;
+      case Doubt::Kind::kUnreadCode:
+        question.problem = act() + ", and " + there() + " runs code that Syzygy cannot read, which may copy it";
+        question.instead = edit_fix("write that code as plain SQL, or move the drop to a later release");
+        return;
+      case Doubt::Kind::kReplaced:
+        question.problem = act() + ", and the release adds " + other() + ", which could replace it";
+        question.instead = way_to_keep();
+        return;
+      case Doubt::Kind::kUnknownObject:
+        question.problem = "may drop tables or columns that it does not name";
+        question.question = "May their values be discarded?";
+        question.instead = edit_fix("drop each of them with a statement of its own");
+        return;
+    }
+  }
+
+ private:
+  [[nodiscard]] const Holder& holder(HolderId id) const { return trace_.holders[id]; }
+  [[nodiscard]] std::string other() const { return trace_.described(doubt_.other); }
+  [[nodiscard]] std::string act() const {
+    const char* verb = drop_.kind == Removal::Kind::kDelete      ? "deletes rows of "
+                       : drop_.kind == Removal::Kind::kOverwrite ? "overwrites "
+                                                                 : "drops ";
+    return verb + trace_.described(drop_.holder);
+  }
+  // The author cannot edit a steps file.
+  [[nodiscard]] std::string there() const {
+    const Run& run = trace_.runs[doubt_.site.run];
+    const std::string& file = original_of(migrations_[run.migration]).up.path;
+    return file == run.script->path ? file + ":" + std::to_string(doubt_.site.place.line) : file;
+  }
+
+  void write_ended_copy(DropQuestion& question) const {
+    const std::string source = trace_.described(drop_.holder);
+    question.answer = &kCopyLosesWrites;
+    question.problem = act() + ". " + there() + " copied it to " + other() +
+                       ", but the triggers that kept that copy current ended with an earlier release. What code has "
+                       "written only to the source since then is lost";
+    question.question = "Since that release, has all code written " + other() + " whenever it wrote " + source + "?";
+    question.instead = edit_fix(
+        "first deploy code that writes both places, then correct the rows that differ, and drop the source in a later "
+        "release");
+  }
+
+  [[nodiscard]] std::string left_behind(const Handover& handover) const {
+    std::vector<std::string> left;
+    const KnownTable* table = handover.heir ? schema_.table(holder(*handover.heir).name) : nullptr;
+    const std::vector<std::string>* shown = handover.heir ? nullptr : schema_.parts_of(handover.name);
+    for (const HolderId part : drop_.parts) {
+      const std::string& name = holder(part).column;
+      if ((table != nullptr && table->column(name) == nullptr) ||
+          (shown != nullptr && std::ranges::count(*shown, name) == 0))
+        left.push_back("column " + name);
+    }
+    left.insert(left.end(), handover.left.begin(), handover.left.end());
+    if (left.size() > kLeftBehindNamedMax + 1) {
+      left[kLeftBehindNamedMax] = "and " + std::to_string(left.size() - kLeftBehindNamedMax) + " more";
+      left.resize(kLeftBehindNamedMax + 1);
+    }
+    return left.empty() ? "" : ". These stay behind unless the release recreates them: " + join_text(left, ", ");
+  }
+
+  void write_handover(DropQuestion& question) const {
+    const Handover& handover = trace_.handovers.at(drop_.holder);
+    const std::string table = describe(handover.name);
+    const std::string heir = handover.heir ? "table" : "view";
+    question.problem = (holder(drop_.holder).dropped ? "drops " : "renames ") + table + ", and gives its name to " +
+                       (handover.heir ? "another table" : "a view");
+    if (doubt_.copies.empty()) {
+      question.problem += ". Nothing copies the rows, so they are lost to the application";
+      question.question = "May the application lose every row that " + table + " has by then?";
+    } else {
+      question.answer = &kCopyLosesWrites;
+      question.problem += ". " + there() + " copies the rows, but a write during or after that copy can be lost";
+      question.question = "Does nothing write " + table +
+                          " from the copy until the name has passed, and does the new " + heir +
+                          " have everything that the code needs?";
+    }
+    question.problem += left_behind(handover);
+    question.instead = edit_fix(kAlterInstead + (", or give the new " + heir + " another name"));
+    question.is_specific = true;
+  }
+
+  // A table with a foreign key is part of the application's model, and the drop of a type would take the backup along.
+  [[nodiscard]] std::optional<Fix> way_to_archive() const {
+    const HolderId backup = holder(doubt_.other).table;
+    const auto is_backup = [&](const Copy& copy) {
+      const HolderId table = holder(copy.destination).table;
+      return !copy.flow->by_trigger && trace_.is_new(table) && !trace_.neighbours.contains(table);
+    };
+    const HolderId source = holder(drop_.holder).table;
+    if (!std::ranges::all_of(doubt_.copies, is_backup) || (drop_.action.is<op::Drop>() && source != drop_.holder))
+      return std::nullopt;
+    const char* removal = drop_.kind == Removal::Kind::kDrop     ? "drop"
+                          : drop_.kind == Removal::Kind::kDelete ? "deletion"
+                                                                 : "change";
+    std::string words =
+        "if " + trace_.described(backup) + " is only a backup that no code uses, run its creation, the copy and the " +
+        removal +
+        " in one transaction after the deployment, where they also cover the rows that new code has written. ";
+    std::string code = "-- syzygy:stage post_deploy";
+    if (doubt_.archive_needs_lock) {
+      words += "Reads and writes of " + trace_.described(source) + " wait meanwhile. ";
+      code += "\nLOCK TABLE " + sql_name(holder(source).name) + " IN ACCESS EXCLUSIVE MODE;";
+    }
+    return edit_fix(words + "Give them a migration of their own that begins with", code);
+  }
+
+  void write_copy(DropQuestion& question) const {
+    question.answer = &kCopyLosesWrites;
+    question.problem = act() + ", which " + there() + " reads to write " + other() +
+                       ". No triggers keep both current, so a write during the rollout can be lost";
+    question.question = "Is it certain that nothing writes either of them until then?";
+    const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
+    question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);
+    question.archive = way_to_archive();
+    const Flow& copy = *doubt_.copies.front().flow;
+    if (copy.writer && copy.writer->way_to_move && trace_.runs[copy.site.run].migration == question.migration &&
+        !trace_.is_late(copy.site)) {
+      question.instead = *copy.writer->way_to_move;
+      question.split_has_recipe = question.instead.kind == Fix::Kind::kSplit;
+    }
+    const Run& run = trace_.runs[copy.site.run];
+    const Holder& target = holder(copy.target);
+    if (drop_.action.is<op::DropColumn>() && copy.kind == RowWrite::Kind::kUpdate && !copy.by_trigger &&
+        !trace_.is_new(copy.target))
+      question.instead = move_over_releases("a JSON key or an existing column");
+    const bool fills_new_column = dialect_ == Dialect::kPostgres && copy.kind == RowWrite::Kind::kUpdate &&
+                                  target.table == holder(drop_.holder).table && trace_.is_new(copy.target);
+    const auto is_of_row = [&](HolderId id) {
+      const HolderId table = holder(id).table;
+      return table == id || table == target.table || holder(table).is_partition;
+    };
+    if (!fills_new_column || copy.by_trigger || copy.is_uncertain || !std::ranges::all_of(copy.all.named, is_of_row))
+      return;
+    if (origin_of(dialect_, run.script->text) != FileOrigin::kAuthor) {
+      if (std::ranges::any_of(doubt_.copies, &Flow::by_trigger, &Copy::flow)) write_one_way_copy(question);
+    } else if (target.added->run == copy.site.run) {
+      question.fill = run.migration;
+      question.split_has_recipe = run.migration == question.migration;
+      if (run.migration != question.migration)
+        question.instead = {Fix::Kind::kCommand, "", "syzygy split " + for_shell(run.script->path)};
+    } else {
+      question.instead = edit_fix("add and fill the new column in one migration, and run syzygy split on it");
+    }
+  }
+
+  void write_one_way_copy(DropQuestion& question) const {
+    question.answer = &kOneWayCopy;
+    question.problem =
+        act() + ", from which a trigger computes " + other() +
+        ". Nothing copies back, so old code reads outdated values, and a write that sets one again is lost";
+    question.question = kMayLoseWrites;
+    const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
+    const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
+    question.instead = split_fix("copy back", flag);
+    if (fill.steps_file && fill.steps_file != migrations_[question.migration].steps_file)
+      question.instead = {Fix::Kind::kCommand, "copy back", fill.steps_file->split_command() + " " + flag};
+    question.is_specific = true;
+  }
+
+  [[nodiscard]] Fix way_to_keep() const {
+    const Holder& dropped = holder(drop_.holder);
+    const Holder& added = holder(doubt_.other);
+    const std::string replace = "replace the drop and the addition with";
+    const std::string alter = "ALTER TABLE " + sql_name(holder(dropped.table).name) + " RENAME ";
+    if (dropped.table == drop_.holder && added.table == doubt_.other) {
+      if (added.name == dropped.name) return edit_fix(kAlterInstead);
+      return edit_fix(replace, alter + "TO " + sql_name(added.name.name) + ";");
+    }
+    if (dropped.table != added.table) return edit_fix(kCopyBothWays);
+    if (added.column == dropped.column) return edit_fix("keep the column, and change it with ALTER TABLE");
+    return edit_fix("copy it with an UPDATE, or " + replace,
+                    alter + "COLUMN " + sql_name(dropped.column) + " TO " + sql_name(added.column) + ";");
+  }
+
+  Dialect dialect_;
+  const std::vector<Migration>& migrations_;
+  const Trace& trace_;
+  const Schema& schema_;
+  const Removal& drop_;
+  const Doubt& doubt_;
+};
+
+}  // namespace
+
+void advise(Dialect dialect, const std::vector<Migration>& migrations, const History& history, const Removal& drop,
+            const Doubt& doubt, DropQuestion& question) {
+  Wording(dialect, migrations, history, drop, doubt).write(question);
+}
+
+std::string way_to_retype(const DroppedColumn& dropped, const Holder& successor, Orm orm) {
+  if (orm == Orm::kPrisma &&
+      is_text_to_enum(dropped.schema, dropped.type.value_or(""), successor.addition->get<op::AddColumn>().type))
+    return kEnumUnderNewName;
+  if (const std::string sql = retype_sql(dropped, successor); !sql.empty())
+    return "replace the drop and the addition with: " + sql;
+  return dropped.dialect == Dialect::kSqlite
+             ? "keep the column, and change its definition by rebuilding the table with a copy of every column"
+             : "keep the column, and change its default or constraints with ALTER TABLE ... ALTER COLUMN";
+}
+
+std::string way_to_rename(const DroppedColumn& dropped, const std::vector<const Holder*>& successors) {
+  return "replace the drop and the addition with: " + join_text(successors, " or with: ", [&](const Holder* successor) {
+           const std::string retype = dropped.type ? retype_sql(dropped, *successor) : "";
+           return "ALTER TABLE " + sql_name(dropped.drop.object) + " RENAME COLUMN " + sql_name(dropped.drop.part) +
+                  " TO " + sql_name(successor->column) + ";" + (retype.empty() ? "" : " " + retype);
+         });
+}
+
+}  // namespace syzygy::migration::drop_rule
