@@ -9,23 +9,6 @@
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration::recipes {
-namespace {
-
-// In the current migration, or in a later one.
-template <class Kind>
-bool happens_later(const Context& context, const ObjectName& table, const std::string& column) {
-  const auto is_it = [&](const Action& action) {
-    return action.is<Kind>() && action.part == column && same_object(action.object, table);
-  };
-  const auto has_it = [&](const Analysis& one) { return std::ranges::any_of(one.actions, is_it); };
-  const Dialect dialect = context.options.dialect;
-  return context.any_later(table, is_it) || std::ranges::any_of(context.options.later, [&](const Migration& next) {
-           const auto its = statements_of(dialect, next.up);
-           return its && std::ranges::any_of(analyses_of(dialect, *its, context.schema, next.schema), has_it);
-         });
-}
-
-}  // namespace
 
 bool Added::has_default(const std::string& value) const {
   return match_sql(value + ";" + expression, "{value};{value}").has_value();
@@ -152,11 +135,14 @@ bool Context::changes_rows_later(const ObjectName& table) const {
 }
 
 bool Context::is_dropped_later(const ObjectName& table, const std::string& column) const {
-  return happens_later<op::DropColumn>(*this, table, column);
-}
-
-bool Context::is_required_in_the_end(const ObjectName& table, const std::string& column) const {
-  return happens_later<op::SetNotNull>(*this, table, column);
+  const auto drops_it = [&](const Action& action) {
+    return action.is<op::DropColumn>() && action.part == column && same_object(action.object, table);
+  };
+  const auto has_drop = [&](const Analysis& one) { return std::ranges::any_of(one.actions, drops_it); };
+  return any_later(table, drops_it) || std::ranges::any_of(options.later, [&](const Migration& next) {
+           const auto its = statements_of(options.dialect, next.up);
+           return its && std::ranges::any_of(analyses_of(options.dialect, *its, schema, next.schema), has_drop);
+         });
 }
 
 std::optional<std::string> Context::later_default(const ObjectName& table, const std::string& column) const {

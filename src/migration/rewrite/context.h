@@ -123,7 +123,6 @@ struct Context {
   [[nodiscard]] bool changes_rows_later(const ObjectName& table) const;
   // By this migration, or by a later one, which may belong to the same release.
   [[nodiscard]] bool is_dropped_later(const ObjectName& table, const std::string& column) const;
-  [[nodiscard]] bool is_required_in_the_end(const ObjectName& table, const std::string& column) const;
   // The last default that a later statement gives the column; empty if it cannot be read.
   [[nodiscard]] std::optional<std::string> later_default(const ObjectName& table, const std::string& column) const;
 };

@@ -71,6 +71,14 @@ void name_line(Diagnostic& question) {
   }
 }
 
+// The advice for a lock has the stage that was assumed, and must not pass for an answer.
+void mark_assumed_stage(Diagnostic& later) {
+  for (Fix& fix : later.fixes) {
+    if (fix.kind == Fix::Kind::kEdit && fix.code.contains("-- syzygy:stage "))
+      fix = with_condition("with the stage that you choose above", std::move(fix));
+  }
+}
+
 }  // namespace
 
 bool assume_flag(const Error& refusal, SplitOptions& options) {
@@ -104,13 +112,14 @@ std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions op
     const bool takes_stage = asks_for_stage(question) && assume_stage(question, options, attempt);
     if (!takes_flag && !takes_stage) break;
     is_conditional = is_conditional || takes_stage;
-    const auto next = attempt(options);
+    auto next = attempt(options);
     if (next) {
       std::ranges::copy_if(next->refusals, std::back_inserter(questions), [&](const Diagnostic& one) {
         return !is_conditional ||
                (!one.question.empty() && !options.answers.contains(one.place.value_or(Place{}).line));
       });
       // `check` would refuse these steps.
+      if (is_conditional) std::ranges::for_each(next->notes, mark_assumed_stage);
       std::ranges::copy_if(next->notes, std::back_inserter(questions), [&](const Diagnostic& one) {
         return options.writes_steps && one.question.empty() && one.file == questions.front().file;
       });

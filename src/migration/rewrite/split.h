@@ -64,6 +64,8 @@ struct SplitOptions {
   Orm orm = Orm::kUnknown;  // see orm_of()
   Unreleased unreleased = {};
   bool batches_constants = true;  // see pieces/constant_fills.h
+  // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
+  std::span<const GeneratedStep> written_steps = {};
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

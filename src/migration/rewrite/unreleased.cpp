@@ -3,10 +3,13 @@
 #include <algorithm>
 
 #include "migration/rewrite/bridged_tables.h"
+#include "migration/rewrite/conversion.h"
 #include "migration/rewrite/piece.h"
 #include "migration/rules/messages.h"
 #include "migration/schema/replay.h"
+#include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
+#include "migration/sql/update_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -32,6 +35,27 @@ void forget_named_in(const std::string& sql, Unreleased& unreleased, const std::
   });
 }
 
+void follow_values(const std::string& statement, const Action& action, const Schema& before, Unreleased& unreleased) {
+  if (action.is<op::AlterColumnType, op::DropColumn, op::RenameColumn>()) {
+    const std::string key = apart_key(action.object, action.part);
+    unreleased.constants.erase(key);
+    if (const auto added = unreleased.additions.find(key); added != unreleased.additions.end())
+      added->second.is_null = false;
+  }
+  if (!action.is<op::Update>()) return;
+  for (const std::string& column : columns_of(action)) unreleased.constants.erase(apart_key(action.object, column));
+  const auto update = unreleased.additions.empty() ? std::nullopt : read_update_text(statement);
+  if (!update || !update->is_simple || !update->condition.empty()) return;
+  for (const UpdateText::Assignment& one : update->assignments) {
+    const Conversion value = analyze_conversion(before, action.object, one.value, "text");
+    if (!unreleased.is_null(action.object, one.column) || !value.columns.empty() || value.has_subquery ||
+        !value.functions.empty())
+      continue;
+    unreleased.constants[apart_key(action.object, one.column)] = {one.value,
+                                                                  unreleased.distance_to(action.object, one.column)};
+  }
+}
+
 // The SQL of the migration that does not run before the deployment.
 std::string late_sql(const Migration& migration, const std::vector<Statement>& statements,
                      const std::vector<Analysis>& analyses, Schema before, const StageRules& stages) {
@@ -53,9 +77,15 @@ std::size_t Unreleased::distance_to(const ObjectName& object, const std::string&
   return found == additions.end() ? 0 : found->second.distance;
 }
 
+bool Unreleased::is_null(const ObjectName& table, const std::string& column) const {
+  const auto found = additions.find(apart_key(table, column));
+  return found != additions.end() && found->second.is_null;
+}
+
 void Unreleased::follow(const std::string& statement, const Analysis& analysis, const Schema& before) {
   for (const Action& action : analysis.actions) {
     const std::size_t distance = distance_to(action.table());
+    follow_values(statement, action, before, *this);
     if (action.is<op::Opaque, op::Unknown>()) additions.clear();
     if (action.is<op::RenameObject>() && distance > 0 && !was_known(before, name_after(action)))
       additions[apart_key(name_after(action), "")] = {new_name_of(action), distance};
@@ -88,7 +118,9 @@ Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count
         if (creates_unused(action, schema, found))
           found.additions[apart_key(action.object, "")] = {action.object.name, distance};
         if (action.is<op::AddColumn>() && !action.if_exists)
-          found.additions[apart_key(action.object, action.part)] = {action.part, distance};
+          found.additions[apart_key(action.object, action.part)] = {
+              action.part, distance,
+              starts_null(action) && default_of_domain(schema, action.get<op::AddColumn>().type) == DefaultKind::kNone};
       }
       found.follow((*statements)[i].text, analyses[i], schema);
       schema.apply(analyses[i]);

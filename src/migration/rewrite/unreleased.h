@@ -19,13 +19,21 @@ struct Unreleased {
   struct Addition {
     std::string name;
     std::size_t distance = 0;  // of the migration that creates it; 1 is the previous one
+    bool is_null = false;      // it is a column that has no value in any row
+  };
+  // What an UPDATE has given every row of such a column. Old code's later inserts lack it.
+  struct Constant {
+    std::string value;
+    std::size_t distance = 0;  // of the column
   };
 
   std::map<std::string, Addition> additions = {};  // objects, and columns of other tables, by apart_key()
   std::set<std::string> paths = {};                // of those migrations
+  std::map<std::string, Constant> constants = {};  // by apart_key()
 
   // Zero if it may be in use.
   [[nodiscard]] std::size_t distance_to(const ObjectName& object, const std::string& column = {}) const;
+  [[nodiscard]] bool is_null(const ObjectName& table, const std::string& column) const;
   // Notes what the statement renames or fills.
   void follow(const std::string& statement, const Analysis& analysis, const Schema& before);
 };

@@ -1,7 +1,7 @@
 // diagnostic.h - a problem in a migration, with its place and its fixes, and the one printer for such problems.
 //
-// Objections, the refusals of `split` and lint findings all become a Diagnostic. Keep one to about 60 words; a rule's
-// reasons belong in `syzygy explain`. Pure.
+// Objections, the refusals of `split` and lint findings all become a Diagnostic. Keep one to at most 150 words; a
+// rule's reasons belong in `syzygy explain`. Pure.
 #pragma once
 
 #include <cstddef>

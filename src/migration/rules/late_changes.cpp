@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::string_view kLateCodeEffect =
     "any data change in the called code also changes what new code has written";
+constexpr std::string_view kSeveralLateEffects =
+    "each data change also overwrites or removes what new code has written, including its NULLs";
 
 // What statements do to the tables and columns that they do not create themselves.
 class LateChanges {
@@ -27,7 +29,7 @@ class LateChanges {
     }
   }
 
-  [[nodiscard]] const std::string& effects() const { return effects_; }
+  [[nodiscard]] std::string_view effects() const { return effects_; }
   [[nodiscard]] bool has_update_of_every_row() const { return every_row_; }
 
  private:
@@ -37,12 +39,12 @@ class LateChanges {
     const auto is_created = [&](const std::string& column) { return created_.contains({table, column}); };
     if (is_created("") || (!columns_of(action).empty() && std::ranges::all_of(columns_of(action), is_created))) return;
     const std::string_view effect = action.is<op::Call, op::HiddenCode>() ? kLateCodeEffect : late_effect(action);
-    if (!effects_.contains(effect)) append_item(effects_, "; ", effect);
+    if (!effect.empty() && effect != effects_) effects_ = effects_.empty() ? effect : kSeveralLateEffects;
     every_row_ = every_row_ || updates_every_row(dialect, action);
   }
 
   std::set<std::pair<std::string, std::string>> created_;  // a table and its column; "" for all of them
-  std::string effects_;
+  std::string_view effects_;
   bool every_row_ = false;
 };
 

@@ -66,6 +66,7 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
   options.writes_steps = of_.writes_steps;
   options.unreleased = unreleased_;
+  if (of_.migration.steps_file) options.written_steps = of_.migration.steps_file->steps;
   options.orm = orm_of(of_.migration);
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;

@@ -21,6 +21,7 @@ namespace {
 
 // An UPDATE, and the migration around it.
 struct FillSite {
+  const SplitOptions& options;
   const Schema& schema;
   std::span<const Statement> statements;
   std::span<const Analysis> migration;
@@ -29,6 +30,11 @@ struct FillSite {
 };
 
 bool accepts_lock(const FillSite& site) {
+  const auto runs_it_whole = [&](const GeneratedStep& step) {
+    return step.up.stage == Stage::kPreDeploy && !step.up.no_transaction &&
+           step.up.text.contains(site.statements[site.index].text);
+  };
+  if (!site.options.batches_constants || std::ranges::any_of(site.options.written_steps, runs_it_whole)) return true;
   for (std::size_t i = 0; i < site.statements.size(); ++i) {
     for (const Comment& comment : site.statements[i].comments) {
       const auto ignore = read_ignore(comment);
@@ -77,7 +83,9 @@ std::optional<Backfill> constant_backfill(const FillSite& site, const UpdateText
   Backfill backfill{{}, {}, {}, Filled::kByNobody};
   std::string unfilled;
   for (const UpdateText::Assignment& one : update.assignments) {
-    const auto lacks = lacks_value(site, one, std::ranges::count(null_columns, one.column) > 0);
+    const auto lacks = lacks_value(site, one,
+                                   std::ranges::count(null_columns, one.column) > 0 ||
+                                       site.options.unreleased.is_null(site.action.object, one.column));
     if (!lacks) return std::nullopt;
     append_item(backfill.set, ", ", sql_name(one.column) + " = " + one.value);
     append_item(unfilled, " OR ", *lacks);
@@ -96,6 +104,23 @@ Piece constant_batches(const Context& context, const Action& action, const std::
   return batches;
 }
 
+// NULL is not a value of a column that becomes NOT NULL, so this overwrites nothing.
+Piece fill_nulls_late(const Context& context, const ObjectName& table, const std::string& column,
+                      const std::string& value) {
+  op::Update update;
+  update.assigned = update.inputs = {column};
+  const std::string name = sql_name(column);
+  Piece again = constant_batches(context, action_on(std::move(update), table, ""), column,
+                                 {{}, name + " = " + value, name + " IS NULL", Filled::kByNobody});
+  again.stage = Stage::kPostDeploy;
+  again.step = 0;
+  again.role = Piece::Role::kRepeats;
+  context.note("column " + column + " of " + describe(table) +
+               " becomes NOT NULL, so its fill is repeated after the "
+               "deployment, and replaces every NULL, including those that new code has written");
+  return again;
+}
+
 // Adds what the rows need that old code inserts after the backfill, and returns what they get.
 std::string cover_later_inserts(const Context& context, const Action& action, const UpdateText::Assignment& one,
                                 Pieces& pieces) {
@@ -107,29 +132,22 @@ std::string cover_later_inserts(const Context& context, const Action& action, co
     pieces.insert(pieces.begin(), set_default_piece(context, Stage::kPreDeploy, set_default, one.value));
     return "the column's default";
   }
-  if (!context.is_required_in_the_end(action.object, one.column))
-    return "NULL; if new code cannot read that, give the column a default";
-  const std::string name = sql_name(one.column);
-  Piece& again = pieces.emplace_back(constant_batches(
-      context, action, one.column, {{}, name + " = " + one.value, name + " IS NULL", Filled::kByNobody}));
-  again.stage = Stage::kPostDeploy;
-  again.step = 0;
-  again.role = Piece::Role::kRepeats;
-  return "NULL. The column becomes NOT NULL, so a second backfill after the deployment replaces every NULL, including "
-         "those that new code has written";
+  if (context.is_required_later(action.object, one.column))
+    pieces.push_back(fill_nulls_late(context, action.object, one.column, one.value));
+  return "NULL; if new code cannot read that, give the column a default";
 }
 
 }  // namespace
 
 bool is_constant_fill(const SplitDraft& draft, std::size_t statement) {
   const auto update = read_update_text(draft.up.statements[statement].text);
-  const FillSite site{draft.schema, draft.up.statements, draft.effects, statement,
-                      draft.effects[statement].actions.front()};
-  return draft.options.batches_constants && update && constant_backfill(site, *update, {});
+  const FillSite site{draft.options, draft.schema, draft.up.statements,
+                      draft.effects, statement,    draft.effects[statement].actions.front()};
+  return update && constant_backfill(site, *update, {});
 }
 
 std::optional<Pieces> fill_constant_in_batches(const Context& context, const Action& action, const std::string& sql) {
-  const auto update = context.options.batches_constants ? read_update_text(sql) : std::nullopt;
+  const auto update = read_update_text(sql);
   if (!update) return std::nullopt;
   std::vector<std::string> null_columns;
   for (const UpdateText::Assignment& one : update->assignments) {
@@ -137,12 +155,17 @@ std::optional<Pieces> fill_constant_in_batches(const Context& context, const Act
     if (added == nullptr) continue;
     // The batches skip the rows that have the value, for which the UPDATE would fire the triggers.
     if (added->has_default(one.value) && !update_triggers(context.schema, action.object).empty()) return std::nullopt;
+    // In a divided migration, that drop would wait for the deployment, and new code would get the default for NULL.
+    const auto drops_default = [&](const Action& later) {
+      return later.is<op::DropDefault>() && later.part == one.column;
+    };
+    if (!added->column().not_null && context.any_later(action.object, drops_default)) return std::nullopt;
     if (!added->starts_null()) continue;
     if (context.is_required_later(action.object, one.column)) return std::nullopt;  // see column_fills.h
     if (default_of_domain(context.schema, added->column().type) == DefaultKind::kNone)
       null_columns.push_back(one.column);
   }
-  const FillSite site{context.schema, context.statements, context.migration, context.index, action};
+  const FillSite site{context.options, context.schema, context.statements, context.migration, context.index, action};
   auto backfill = constant_backfill(site, *update, std::move(null_columns));
   if (!backfill) return std::nullopt;
 
@@ -155,6 +178,19 @@ std::optional<Pieces> fill_constant_in_batches(const Context& context, const Act
                  cover_later_inserts(context, action, one, pieces));
   }
   return pieces;
+}
+
+Pieces finish_constant_fill(const Context& context, const Action& required) {
+  Unreleased unreleased = context.options.unreleased;
+  const std::string key = apart_key(required.object, required.part);
+  if (!unreleased.constants.contains(key)) return {};
+  for (std::size_t i = 0; i <= context.index; ++i)
+    unreleased.follow(context.statements[i].text, context.migration[i], context.initial);
+  const auto constant = unreleased.constants.find(key);
+  if (constant == unreleased.constants.end() ||
+      !unsupported_feature(context.schema, {.table = required.object, .table_sql = {}, .column = {}}).empty())
+    return {};
+  return {fill_nulls_late(context, required.object, required.part, constant->second.value)};
 }
 
 }  // namespace syzygy::migration::recipes

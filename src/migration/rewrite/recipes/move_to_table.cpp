@@ -8,6 +8,7 @@
 #include "migration/rewrite/reversal.h"
 #include "migration/rewrite/table_bridge.h"
 #include "migration/rules/drops/declarations.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration::recipes {
 namespace {
@@ -23,12 +24,16 @@ std::optional<TableMove> move_to_bridge(const Context& context) {
 
 // The author's copy gives every parent a child, and the triggers do not. Neither they nor a second backfill can: new
 // code's own INSERT would fail as a duplicate, and a child that it has deleted would come back.
-Result<void> ask_about_childless_rows(const Context& context, const TableMove& move) {
+Result<void> ask_about_childless_rows(const Context& context, const TableMove& move, const TableBridge& bridge) {
   const auto is_required = [&](const std::string& name) { return context.schema.column(move.parent, name)->not_null; };
   if (!move.has_every_row || std::ranges::any_of(move.values.of_parent, is_required)) return {};
   const std::string childless = "a row that old code inserts without a value in " +
                                 join_text(move.values.of_parent, " or ") + " gets no row in " + describe(move.child);
-  if (context.answer) {
+  const auto fills_alike = [&](const GeneratedStep& step) { return step.up.text.contains("WHERE " + bridge.unfilled); };
+  const auto written = std::ranges::find_if(context.options.written_steps, fills_alike);
+  const bool predates_question = written != context.options.written_steps.end() &&
+                                 split_answer_of(Dialect::kPostgres, written->up.text) != Stage::kPreDeploy;
+  if (context.answer || predates_question) {
     context.note(childless);
     return {};
   }
@@ -64,7 +69,7 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
   const auto trigger = [&](std::string_view way) { return sql_name(made_name({"!syzygy", way, move.child.name})); };
   const TableBridge bridge = table_bridge(move, {preconditions.table_sql, context.table_of(copy), function("copy_to"),
                                                  function("copy_from"), trigger("copy_to"), trigger("copy_from")});
-  SYZYGY_TRY(ask_about_childless_rows(context, move));
+  SYZYGY_TRY(ask_about_childless_rows(context, move, bridge));
   context.note("until the post-deploy stage, triggers copy between " + both +
                ". If both releases change one value at the same moment, one of them can get a deadlock error");
   for (const std::string& name : moved) context.memory.exported.insert(apart_key(move.parent, name));
