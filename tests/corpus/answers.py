@@ -87,7 +87,7 @@ def _with_value(flag: str, refusal: Diagnostic, value_for: ValueFor) -> str:
 def _advised_comments(problem: Diagnostic, path: str) -> list[Comment]:
     comments = []
     for fix in problem.fixes:
-        advice = IGNORE_ADVICE.search(fix)
+        advice = None if "-- syzygy:stage" in fix else IGNORE_ADVICE.search(fix)  # that comment belongs to its marker
         if advice and not ACCEPTS_BREAK.search(fix) and (advice[1] or problem.file.endswith(path)):
             # A comment inside a block has no effect, and the message does not say where the block begins.
             is_for_file = advice[1] or problem.statement.startswith("DO ")

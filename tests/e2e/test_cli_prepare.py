@@ -172,6 +172,17 @@ class WholeBranch(Branch):
         self.write("0002_index.sql", sql.replace("'a \n", "'a\n"))
         self.syzygy("check", code=65)
 
+    def test_a_renumbered_migration_keeps_its_answers_if_the_write_fails(self):
+        self.write("0002_size.sql", REQUIRED)
+        self.syzygy("split", "--default", "size=17")
+        (self.root / "m/0002_size.sql").rename(self.root / "m/0003_size.sql")
+        without_room = ["sh", "-c", 'trap "" XFSZ; ulimit -f 0; exec "$SYZYGY" split']
+        failed = subprocess.run(without_room, cwd=self.root, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=BOUND)
+        self.assertIn("cannot be written", failed.stderr)
+        self.syzygy("split")
+        self.assertEqual([path.name for path in self.root.glob("m/*.steps")], ["0003_size.steps"])
+        self.assertIn("DEFAULT 17", self.read("0003_size.steps"))
+
     def test_a_default_cannot_name_a_column(self):
         self.write("0002_size.sql", REQUIRED)
         self.assertIn("names column id", self.syzygy("split", "--default", "size=id + 1", code=65).stdout)
@@ -200,10 +211,14 @@ class Terminal(Branch):
             ("SQL expression: ", "length('a b')"),
             ("Enter to skip): ", "1"),
         )
-        self.assertIn("  1) if so: --stage post_deploy", shown)
+        self.assertIn("  1) if new code works with the old type, convert after the deployment: --stage post_deploy", shown)
         self.assertIn("-- syzygy:ignore dropped-data because nobody has one\r\nALTER TABLE users DROP fax;", self.read("0002_all.sql"))
         self.assertIn("DEFAULT length('a b')", self.read("0002_all.steps"))
         self.syzygy("check")
+
+    def test_a_late_update_is_asked_about_once(self):
+        self.write("0002_fax.sql", "-- syzygy:ignore update-everything because it is small\nUPDATE users SET fax = lower(fax);\n")
+        self.assertIn("overwrites what new code has written", self.converse(("Enter to skip): ", "2")))
 
     def test_a_skipped_question_stays_a_problem(self):
         self.write("0002_convert.sql", CONVERT)

@@ -748,7 +748,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
             ("ALTER TABLE users RENAME TO people;", "--bridge-renames"),
             ("ALTER TABLE users ALTER COLUMN id TYPE text;", "the column owns a sequence"),
             ("ALTER TABLE customers DROP COLUMN id;", "which is part of the primary key"),
-            ("UPDATE users SET age = 1;", "When can it run?"),
+            ("UPDATE users SET age = 1;", "before or after the deployment?"),
             ("ALTER TABLE users DROP COLUMN note;\nALTER TABLE users ADD COLUMN note int;", "ALTER COLUMN note TYPE int4 USING note::int4"),
         ):  # fmt: skip
             with self.subTest(change):
@@ -1062,11 +1062,11 @@ class SqliteTest(SplitCase):
             ("ALTER TABLE users DROP COLUMN email;", (), "NOT NULL without a default"),
             ("ALTER TABLE users RENAME COLUMN name TO full_name;", ("--bridge-renames",), "keep the name"),
             ("ALTER TABLE users RENAME TO people;", (), "keep the name"),
-            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "When can it run?"),
+            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "before or after the deployment?"),
             (both, (), "rebuild twice"),
             (gone, (), "NOT NULL without a default"),
             (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "the rebuild adds column level"),
-            ("UPDATE users SET age = 1;", (), "When can it run?"),
+            ("UPDATE users SET age = 1;", (), "before or after the deployment?"),
             ("-- syzygy:no-transaction\nCREATE INDEX by_age ON users (age);\nDROP TABLE customers;\n", (), "outside a transaction cannot be split"),
         ):  # fmt: skip
             with self.subTest(change):

@@ -109,7 +109,7 @@ class Defaults(StepsTest):
             project.sql("SELECT max(visits), has_function_privilege('pg_monitor', 'visit()', 'EXECUTE') FROM users"), [(3, False)]
         )
         plain = "CREATE OR REPLACE FUNCTION visit() RETURNS int LANGUAGE sql AS 'SELECT 1';\n"
-        self.asked(plain + revoke, "When can it run?", base=USERS + plain)
+        self.asked(plain + revoke, "before or after the deployment?", base=USERS + plain)
 
     def test_only_an_equivalent_key_needs_no_answer(self):
         base, replace = USERS + "CREATE UNIQUE INDEX one ON users (name, age);", "DROP INDEX one;\nCREATE UNIQUE INDEX one ON users {};"

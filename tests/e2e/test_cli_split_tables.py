@@ -67,6 +67,17 @@ class MoveToAnotherTable(StepsTest):
                 self.assertEqual(connection.execute(old).fetchall(), [row[:2] for row in expected])
                 self.assertEqual(connection.execute(new).fetchall(), expected)
 
+    def test_a_copy_of_every_row_asks_about_a_parent_without_a_child(self):
+        project = self.started(base=USERS)
+        (project.root / SOURCE).write_text(MOVE.replace(" WHERE fax IS NOT NULL", ""))
+        asked = self.ends(65, project.run("split", SOURCE), "a row of users that has no row in faxes?")
+        self.ends(0, project.shell(self.suggestion(asked, "split")))
+        self.ends(0, project.run("split"))
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        project.sql(f"{self.BO}; DELETE FROM faxes")
+        self.ends(0, project.run(*LOCAL, "--post-deploy"))
+        self.assertEqual(project.sql("TABLE faxes"), [])
+
     def test_the_backfill_skips_the_triggers_of_the_table(self):
         project = self.between_the_stages(
             USERS

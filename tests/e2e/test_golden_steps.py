@@ -39,6 +39,16 @@ class GoldenSteps(ProjectTest):
                     golden.write_text(steps)
                 self.assertEqual(golden.read_text(), steps, "if the change is intended, rerun with SYZYGY_REWRITE=1")
 
+    def test_a_move_from_before_its_question_keeps_its_steps(self):
+        change = (GOLDEN / "late_definitions.sql").read_text().partition("\n")[2]
+        released = (ROOT / "tests/e2e/fixtures/unasked_move.steps").read_text()  # as 0.4.0 wrote them
+        project = self.project(True, m0001_schema=(GOLDEN / "_schema.sql").read_text(), m0002_change=change)
+        (project.root / "syzygy.toml").write_text(SETTINGS)
+        (project.root / STEPS).write_text(released)
+        self.ends(0, project.run("migrate", "--local", "--to", "0001"))
+        self.ends(0, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "gets no row")
+        self.assertEqual((project.root / STEPS).read_text(), released)
+
     def test_every_recipe_and_pattern_has_one(self):
         sources = [path for kind in ("recipes", "patterns") for path in (ROOT / "src/migration/rewrite" / kind).glob("*.cpp")]
         names = {path.stem for path in sources if not path.stem.startswith("sqlite_")}  # SQLite has no steps files

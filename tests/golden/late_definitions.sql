@@ -1,3 +1,4 @@
+-- syzygy split --stage pre_deploy
 CREATE TABLE addresses (id serial PRIMARY KEY, user_id int NOT NULL, city varchar(40), zip text);
 INSERT INTO addresses (user_id, city, zip) SELECT id, city, zip FROM users;
 ALTER TABLE users DROP COLUMN city, DROP COLUMN zip;

@@ -116,7 +116,7 @@ TEST(Cleanups, AreAQuestionOnlyIfNewCodeMayNeedThem) {
                              "UPDATE t SET n = 0 WHERE n < 0; ALTER TABLE t ADD CHECK (n >= 0)",
                              "UPDATE t SET n = abs(n) WHERE n < 0; CREATE UNIQUE INDEX ON t (n)"}) {
     const std::string cleanup = std::string(change).substr(0, std::string(change).find(';'));
-    EXPECT_THAT(files_of(kCleanedTable, change), refusal("if not, and old code tolerates")) << change;
+    EXPECT_THAT(files_of(kCleanedTable, change), refusal("needs clean rows, and old code tolerates")) << change;
     EXPECT_THAT(files_of(kCleanedTable, change, answering_line(Stage::kPreDeploy)),
                 AllOf(Contains(pre_deploy(cleanup)), Contains(post_deploy(cleanup))));
   }
@@ -557,11 +557,18 @@ TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
   EXPECT_THAT(files_of(table, fill + "SET NOT NULL"),
               AllOf(testing::Contains(pre_deploy("SET DEFAULT 1")), testing::Contains(post_deploy("DROP DEFAULT"))));
   EXPECT_THAT(files_of(table, fill + "SET DEFAULT 1"), Not(testing::Contains(HasSubstr("DROP DEFAULT"))));
-  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"), refusal("either release may insert"));
+  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"),
+              ElementsAre(pre_deploy("SET DEFAULT 1"), pre_deploy("WHILE"), pre_deploy("SET DEFAULT 2"),
+                          post_deploy("DROP TABLE")));
+  EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2, ALTER b SET NOT NULL"), refusal("either release may insert"));
   const std::string with_default = "ALTER TABLE t ADD b int;ALTER TABLE t ALTER b SET DEFAULT 2;";
-  EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 2;DROP TABLE u"),
-              ElementsAre(pre_deploy("UPDATE"), post_deploy("DROP TABLE")));
-  EXPECT_THAT(files_of(table, with_default + "UPDATE t SET b = 1;DROP TABLE u"), refusal("column b"));
+  for (const char* update : {"UPDATE t SET b = 1", "UPDATE t SET b = 2"}) {
+    EXPECT_THAT(files_of(table, with_default + update + ";DROP TABLE u"),
+                ElementsAre(pre_deploy("SET DEFAULT 2"), pre_deploy(update), post_deploy("DROP TABLE")));
+  }
+  EXPECT_THAT(
+      files_of(table, "ALTER TABLE t ADD b int DEFAULT 1; UPDATE t SET b = 2; ALTER TABLE t ALTER b DROP DEFAULT"),
+      testing::IsEmpty());
 }
 
 TEST(Recipes, ADefaultThatHidesThatOfItsDomainIsAQuestion) {

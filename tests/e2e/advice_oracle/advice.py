@@ -8,7 +8,7 @@ from ..support.diagnostics import Diagnostic, split_arguments
 
 _STAGES = ("pre_deploy", "post_deploy")
 _STAGE = "(?:pre|post)_deploy"
-_HAS_CODE = re.compile(r"(?:^|: )(?:syzygy (?!explain )|-- syzygy:|[\w-]+ = \")|: ALTER TABLE .*;$")
+_HAS_CODE = re.compile(r"(?:^|: |:\n +(?=-- syzygy:stage))(?:syzygy (?!explain )|-- syzygy:|[\w-]+ = \")|: ALTER TABLE .*;$")
 _ANSWERS_BY_STAGE = ("--stage", "--fill")
 
 
@@ -51,7 +51,7 @@ class Advice:
 
 def advice_of(fix: str, message: Diagnostic, draft: Draft) -> Advice | None:
     """None if only the author can write the change. Raises Unreadable."""
-    for read in (_command, _prelude, _marker, _ignore_comment, _setting, _replacement):
+    for read in (_command, _prelude, _batches, _marker, _ignore_comment, _setting, _replacement):
         for advice in read(fix, message, draft):
             return advice
     if _HAS_CODE.search(fix):
@@ -83,9 +83,18 @@ def _prelude(fix: str, message: Diagnostic, draft: Draft) -> Iterator[Advice]:
         yield Advice((replace(draft, prelude=f"{found[1]}\n{found[2]}\n"),), answers=True)
 
 
+def _batches(fix: str, message: Diagnostic, draft: Draft) -> Iterator[Advice]:
+    """Only if the statement has a migration of its own already. A fix for a lock waives nothing."""
+    if re.search(r"(?m)^ +-- syzygy:backfill$", fix) and draft.sql.count(";") <= 1:
+        lines = [line.strip() for line in fix.splitlines()[1:] if not re.match(r" +-- (?!syzygy:)", line)]
+        yield Advice((replace(draft, sql="\n".join(lines) + "\n", split=None),), answers=True)
+
+
 def _marker(fix: str, message: Diagnostic, draft: Draft) -> Iterator[Advice]:
     unmarked = re.sub(r"(?m)^-- syzygy:stage .*\n", "", draft.sql)
-    found = re.search(rf": -- syzygy:stage ({_STAGE})$", fix)
+    found = re.search(rf":\s+-- syzygy:stage ({_STAGE})(?:\n +(-- syzygy:ignore-file .*)REASON)?$", fix)
+    if found and found[2]:
+        unmarked = f"{found[2]}we accept it\n{unmarked}"
     if not found and unmarked.count(";") <= 1:  # so its migration is the separate one that some fixes ask for
         found = re.search(rf"(?:in a migration with -- syzygy:stage|the statement to a) ({_STAGE})", fix)
     if found:

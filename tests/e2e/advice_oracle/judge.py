@@ -29,13 +29,16 @@ _NAMES = {
     "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)|a write of \S+ is rejected"),
 }
 _LOST_WRITE = "a write is lost"
-_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|discarded|overwrites)\b")
+_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|discarded|overwrites|converts)\b")
 # The values in the end also differ, with no write lost, if a statement that changes them runs before instead of after a write.
 _CHANGED_VALUES = re.compile(r"(updates|inserts|deletes) rows .* may depend on|keep the old default")
+_LATE_UPDATE = re.compile(r"(?s)(updates|deletes) rows .* may depend on.*stage (\d+=)?post_deploy\n?(?! --)")
 
 
 def _declares(waiver: str, harm: Violation) -> bool:
     if harm.aspect == _LOST_WRITE:
+        if _LATE_UPDATE.search(waiver):
+            return "new code has written" in waiver
         return bool(_LOSS.search(waiver) or _CHANGED_VALUES.search(waiver))
     names = _NAMES.get(harm.aspect.split(":")[0])
     return bool(names and (names.search(waiver) or (not harm.aspect.endswith("fails") and _LOSS.search(waiver))))

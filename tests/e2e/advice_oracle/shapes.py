@@ -126,6 +126,9 @@ CREATE UNIQUE INDEX "index_users_on_email" ON "users" ("email");
 UPDATE "users" SET "score"=0 WHERE "score" IS NULL;
 ALTER TABLE "users" ALTER COLUMN "score" SET NOT NULL;
 """,
+    "flyway/constant-fill": "ALTER TABLE users ADD COLUMN verified boolean NOT NULL DEFAULT false;\nUPDATE users SET verified = true;\n",
+    "flyway/every-row": "UPDATE users SET score = 0;\n",
+    "flyway/other-unit": "ALTER TABLE users ALTER COLUMN score TYPE bigint USING score * 100::bigint;\n",
     "rails/renamed-key": 'ALTER TABLE "posts" RENAME COLUMN "title" TO "headline";\n',
 }
 

@@ -84,6 +84,12 @@ class Case:
         change = "\n".join([*(EDITS[name].sql for name in self.edits), self.move])
         return {name: self.preamble + sql + "\n" for name, sql in (("0002_earlier", earlier), ("0003_change", change)) if sql}
 
+    @property
+    def answers(self) -> list[str]:
+        """New code tolerates a user without a contact, which only a copy of every row leaves open."""
+        lines = enumerate(self.branch["0003_change"].splitlines(), 1)
+        return [f"--stage={number}=pre_deploy" for number, sql in lines if sql.startswith("INSERT INTO contacts") and "WHERE" not in sql]
+
 
 def _move(rng: random.Random, moved: dict[str, str], of_type: str) -> str:
     key, parent_key = rng.choice([("user_id", "id"), ("tenant, user_id", "tenant, id")])

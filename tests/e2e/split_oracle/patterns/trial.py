@@ -62,7 +62,7 @@ class _Trial:
         for name, sql in self.case.branch.items():
             self.trace(f"==== {name}\n{sql}")
             (self.root / f"m/{name}.sql").write_text(sql)
-        self._command(os.environ["SYZYGY"], "split", "--base", "main")
+        self._command(os.environ["SYZYGY"], "split", "--base", "main", *self.case.answers)
 
     def _stage(self, stage: str, after_commit: Callable[[], None]) -> None:
         if self.case.uses_migrate:
