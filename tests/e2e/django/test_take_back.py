@@ -21,7 +21,7 @@ class UndoTest(DeveloperCase):
             self.manage("makemigrations", "--noinput")
             self.build(release)
         self.deploy("v1", "eu", "us")
-        self.site.query("INSERT INTO shop_order (note) SELECT 'note ' || n FROM generate_series(1, 50) n RETURNING id")
+        self.site.query("INSERT INTO shop_order (note, size) SELECT 'note ' || n, n FROM generate_series(1, 50) n RETURNING id")
         self.deploy("v2", "eu")
         self.models(Order=[NOTE])
 
@@ -66,7 +66,11 @@ class UndoTest(DeveloperCase):
         self.finish(said)
 
     def test_after_the_drop(self):
+        self.site.query("UPDATE shop_order SET size = NULL RETURNING id")
         self.deploy("v2", "us")
+        refused = self.manage("migrate", "--pre-deploy", release="v1", code=65)
+        self.assertRegex(refused, r"(?s)no copy of shop_order.size.*makemigrations --take-back")
+        self.assertNotIn("dropped restore", refused)
         said = self.manage("makemigrations", answers="1\n")
         self.assertRegex(said, r"(?s)gate --pause.*Should the values that order.note had")
         self.follow(said, "syzygy presence gate --pause")

@@ -40,7 +40,9 @@ class TakeBackTest(DeveloperCase):
         self.manage("migrate")
         self.manage("migrate", SHOP_DATABASE=local, SYZYGY_TARGET="")
         self.models(**models)
-        self.manage("makemigrations", "--take-back", "--noinput")
+        said = self.manage("makemigrations", "--take-back", "--noinput")
+        if "online steps again" in said:
+            self.follow(said, "python manage.py syzygysplit")
         self.manage("makemigrations", "--check")
         self.manage("check", SHOP_DATABASE=pending)
         self.assertNotIn("had been dropped", self.manage("migrate", "--pre-deploy", SHOP_DATABASE=pending, SYZYGY_TARGET=""))
@@ -81,6 +83,26 @@ class TakeBackTest(DeveloperCase):
         self.change(Tag=[])
         self.assertRegex(self.take_back(**models), "'tag_id': 1.*fragile.*'order_id': 1, 'size': 3")
         self.code(ONE_NOTE)
+
+    def test_a_model_and_the_key_of_another_app_that_refers_to_it(self):
+        self.site.apps += " billing"
+        invoice = "from django.db.models import *\nclass Invoice(Model):\n    "
+        key = "order = ForeignKey('shop.Order', PROTECT, null=True)"
+        for name, text in (("__init__", ""), ("migrations/__init__", ""), ("models", invoice + key)):
+            self.site.write(f"billing/{name}.py", text)
+        self.begin(f"{ONE_NOTE}.invoice_set.create()", Order=[NOTE])
+        self.site.write("billing/models.py", invoice + "pass")
+        self.change()
+        self.site.write("billing/models.py", invoice + key)
+        self.models(Order=[NOTE])
+        self.assertRegex(self.take_back(Order=[NOTE]), "'order_id': 1.*fragile")
+
+    def test_the_other_operations_get_their_online_steps_again(self):
+        required = "size = IntegerField(default=0)"
+        self.begin(ONE_NOTE, Order=[NOTE, SIZE])
+        self.change(Order=[required])
+        self.assertIn("'note': 'fragile', 'size': 0", self.take_back(Order=[NOTE, required]))
+        self.assertEqual([name for name in self.files() if name.endswith(".sql")], ["0003_rest_of_0002.steps.sql"])
 
     def test_a_removal_between_other_migrations_that_wait(self):
         earlier, later = "paid = BooleanField(default=False)", "count = IntegerField(default=1)"

@@ -25,6 +25,7 @@ from ..settings import RoundSettings
 from ..stages.config import enabled
 from ..stages.inference import Inference, Origin
 from ..take_back.advice import TAKE_BACK
+from ..take_back.missing import missing_in
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
@@ -32,6 +33,7 @@ from .step import Context, Copies, is_keeping
 from .store import Fence, Restorable, Store
 
 KEPT_REMOVALS = "the removal of kept columns"  # in place of a migration's name
+_WITHOUT_COPY = f"A copy needs {config.KEEP}, and none is made of a table or column without values."
 
 
 class Keeper:
@@ -136,7 +138,7 @@ class Keeper:
         created = [name for one in operations for name in one.created]
         kept = [one.name for one in self._restorable(sorted({name for one in operations if one.created for name in one.removed_by}))]
         for name in created:
-            copies = [copy for copy in kept if f".{name}." in f".{copy}."]  # a copy's name may have a schema, or a column of the table
+            copies = [copy for copy in kept if _is_copy_of(copy, name)]
             for copy in copies:
                 self._warn(
                     f"{printable(copy)} had been dropped, and was created again without its values. Before you deploy, restore them: "
@@ -144,25 +146,25 @@ class Keeper:
                 )
             if not copies:
                 self._warn(
-                    f"{name} had been dropped, and was created again without its values. No copy of them was found, so restore them from "
-                    "a backup before you deploy"
+                    f"{name} had been dropped, and was created again without its values. No copy was found. {_WITHOUT_COPY} "
+                    "If it had values, restore them from a backup before you deploy"
                 )
 
-    def hints_for_lacking(self, step: str) -> str:
-        """The lines to append to the refusal of a release that lacks this applied migration."""
-        restores = (
-            f"\nhint: To bring back {printable(one.name)} for this release, run: {self._restore_command(one.name)}"
-            for one in self._restorable([step])
-            if not one.is_computed
-        )
-        return (
-            "".join(restores)
-            + (
-                f"\nhint: If {step} removed a field or model by mistake, keep that migration in the next release, put the field or model "
-                f"back, and run: {TAKE_BACK}"
+    def hints_for_lacking(self, loader: Any, step: str) -> str:
+        """The lines to append to the refusal of the loader's release, which lacks this applied migration and perhaps others."""
+        missing: List[str] = []
+        with suppress(DatabaseError, InterfaceError):
+            missing = missing_in(self._connection, loader.project_state())
+        lacked = sorted(map(".".join, loader.applied_migrations.keys() - loader.disk_migrations.keys())) if missing else []
+        kept = [one.name for one in self._restorable(lacked) if any(_is_copy_of(one.name, name) for name in missing)]
+        hints = [f"To bring back {printable(copy)} for this release, run: {self._restore_command(copy)}" for copy in kept]
+        if others := [name for name in missing if not any(_is_copy_of(copy, name) for copy in kept)]:
+            hints = [f"A restore cannot make this release work, because there is no copy of {', '.join(others)}. {_WITHOUT_COPY}"]
+        if missing and enabled():
+            hints.append(
+                f"If the removal was a mistake, keep {step} in the next release, put the field or model back, and run: {TAKE_BACK}"
             )
-            * enabled()
-        )
+        return "".join(f"\nhint: {text}" for text in hints)
 
     def _restorable(self, names: Sequence[str]) -> List[Restorable]:
         """By these migrations. It never fails, because it serves messages about work that is done."""
@@ -277,6 +279,11 @@ class Keeper:
 
     def _warn(self, text: str) -> None:
         self._command.stderr.write(f"syzygy: warning: {text}")
+
+
+def _is_copy_of(copy: str, name: str) -> bool:
+    """A copy's name may also have a schema, or a column of the table `name`."""
+    return f".{name}." in f".{copy}."
 
 
 def _has_chosen_stage(loader: Any, connection: Any, migration: Any) -> bool:

@@ -237,7 +237,9 @@ class Migrate:
         manifest = self.manifest() if self.loader is not None else None
         try:
             if manifest is not None:
-                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest, self.keeper.hints_for_lacking)
+                regions.refuse_incompatible(
+                    self.rounds.link, self.target_name, self.release, manifest, partial(self.keeper.hints_for_lacking, self.loader)
+                )
         except (Trouble, Refused) as error:
             self.warn(f"could not check that this release can run on the schema: {error}")
 

@@ -1,8 +1,8 @@
-"""Creates the table or the columns that the migration state has, and that a database has dropped."""
+"""Finds and creates the tables and columns that the migration state has, and that a database has dropped."""
 
 from typing import Any, Iterator, List, Mapping, Sequence, Set, Tuple
 
-from django.db import migrations
+from django.db import migrations, router
 from django.db.backends.utils import strip_quotes
 from django.db.migrations.state import ProjectState
 from django.db.models import NOT_PROVIDED
@@ -10,6 +10,18 @@ from django.db.models import NOT_PROVIDED
 from ..database_defaults import per_row_sql, set_default
 from ..stages.constraints import mentioned_names, together
 from ..stages.fields import db_default, is_required
+
+
+def missing_in(connection: Any, state: ProjectState) -> List[str]:
+    """Each as TABLE or TABLE.COLUMN."""
+    found: List[str] = []
+    for model in state.apps.get_models(include_auto_created=True):
+        meta = model._meta
+        if meta.can_migrate(connection) and router.allow_migrate_model(connection.alias, model):
+            columns = _columns(connection, meta.db_table)
+            lacked = [f"{meta.db_table}.{one.column}" for one in meta.local_concrete_fields if one.column not in columns]
+            found += map(_shown, lacked if columns else [meta.db_table])
+    return found
 
 
 def create_missing(editor: Any, state: ProjectState, model: Any, fields: Sequence[str], defaults: Mapping[str, Any]) -> List[str]:
