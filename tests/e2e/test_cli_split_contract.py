@@ -63,7 +63,7 @@ class TypeChangeTest(ContractTest):
 
     def test_the_alternative_in_the_question_works(self):
         question = self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES)
-        self.pre_deploy(question.split("use a new name: ")[1], "--reverse", "price = price_new / 100.0", base=PRICES)
+        self.pre_deploy(question.split("use a new name: ")[1].splitlines()[0], "--reverse", "price = price_new / 100.0", base=PRICES)
         self.execute("INSERT INTO items (id, price) VALUES (3, 19.99); INSERT INTO items (id, price_new) VALUES (4, 1999)")
         self.assertEqual(self.finish("price_new"), [1000, 2000, 1999, 1999])
 
@@ -137,8 +137,7 @@ class FillTest(ContractTest):
 
     def test_a_value_for_existing_rows_does_not_reach_new_ones(self):
         change = "ALTER TABLE items ADD verified bool;\nUPDATE items SET verified = true;\nCREATE INDEX ON items (verified);\n"
-        self.assertIn("--stage pre_deploy", self.refusal(change))
-        self.pre_deploy(change, "--stage", "pre_deploy")
+        self.pre_deploy(change)
         self.execute("INSERT INTO items (id) VALUES (3)")
         self.assertEqual(self.finish("verified"), [True, True, None])
 

@@ -84,8 +84,8 @@ def _prelude(fix: str, message: Diagnostic, draft: Draft) -> Iterator[Advice]:
 
 
 def _batches(fix: str, message: Diagnostic, draft: Draft) -> Iterator[Advice]:
-    """Only if the statement has a migration of its own already. A fix for a lock waives nothing."""
-    if re.search(r"(?m)^ +-- syzygy:backfill$", fix) and draft.sql.count(";") <= 1:
+    """Only if the statement has its stage and a migration of its own already. A fix for a lock waives nothing."""
+    if fix.startswith("write instead:") and "-- syzygy:backfill\n" in fix and draft.sql.count(";") <= 1:
         lines = [line.strip() for line in fix.splitlines()[1:] if not re.match(r" +-- (?!syzygy:)", line)]
         yield Advice((replace(draft, sql="\n".join(lines) + "\n", split=None),), answers=True)
 

@@ -257,8 +257,8 @@ def _hands_over(draft: Draft, advice: Advice) -> bool:
 
 
 def _is_announced(problem: Diagnostic, before: tuple[Diagnostic, ...]) -> bool:
-    """Missing steps need no announcement, because writing them takes no decision."""
-    if not problem.question and problem.fixes[:1] == ("syzygy split",):
+    """Missing steps need no announcement, because writing them takes no decision. The advice for batches must wait for the stage."""
+    if not problem.question and (problem.fixes[:1] == ("syzygy split",) or "-- syzygy:backfill\n" in problem.text):
         return True
     notes = "\n".join(note for one in before for note in one.notes)
     return _problem_of(problem) in map(_problem_of, before) or (problem.question or problem.problem) in notes
