@@ -2,12 +2,22 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from random import Random
 
 from .places import Column, ConvertedColumn, DomainColumn, JsonKey, Place, SchemaTable, SideTable, Trigger, copy
 
 PRE, BOTH, POST = "pre_deploy", "both", "post_deploy"
+FIRST, SECOND = "first", "second"  # the values that code writes
 _PARTIAL = ("{}pinned", "{}id % 2 = 0")  # conditions that leave rows out
+
+
+class Schedule(Enum):
+    """How a change's earlier parts ship."""
+
+    IN_TURN = auto()  # merged, deployed and finished first
+    TOGETHER = auto()  # merged first, but deployed with the rest
+    IN_PARTS = auto()  # deployed first, from the same branch
 
 
 @dataclass(frozen=True)
@@ -20,20 +30,32 @@ class Part:
     is_backfill: bool = False
     flags: tuple[str, ...] = ()  # of split
 
+    @property
+    def text(self) -> str:
+        return f"-- syzygy:stage {self.stage}\n" * self.is_marked + "-- syzygy:backfill\n" * self.is_backfill + f"{self.sql}\n"
+
 
 @dataclass
 class Change:
     owner: str
     random: Random
     base: list[str] = field(default_factory=list)
-    earlier: list[Part] = field(default_factory=list)  # of a release that is merged and deployed before this one
+    earlier: list[Part] = field(default_factory=list)  # of the release before this one
+    schedule: Schedule = Schedule.IN_TURN
+    writes_both: bool = False  # the code of that release writes the source and the target
     parts: list[Part] = field(default_factory=list)
     source: Place | None = None  # what code writes until the first of those releases
     target: Place | None = None  # what must have the values in the end
     is_archived: bool = False  # new code does not write the target
+    entrance: Place | None = None  # all code writes this instead
+    is_in_place: bool = False  # a data change or conversion, which drops nothing
+    is_incomplete: bool = False  # its SQL loses values even if no code runs
+    needs_comment: bool = False  # its marker does not accept what it overwrites
+    migrated: dict[str | None, str | None] = field(default_factory=dict)  # the values that it is meant to change
+    default: str | None = None  # of the target
 
     def __post_init__(self) -> None:
-        self.base.append(f"CREATE TABLE {self.owner} (id integer PRIMARY KEY, label text, pinned boolean);")
+        self.base = self.base or [f"CREATE TABLE {self.owner} (id integer PRIMARY KEY, label text, pinned boolean);"]
 
     def chance(self, probability: float = 0.5) -> bool:
         return self.random.random() < probability
@@ -94,21 +116,23 @@ class Change:
         """Copies the existing rows while triggers keep both sides equal. A backfill may not read a table that its triggers change."""
         source, target = self.source, self.target
         if self.chance() and (source.table == target.table or isinstance(target, SideTable)):
-            return copy(source, target, condition, keeps_target=self.chance())
+            return copy(source, target, condition, keeps_target=self.chance(), locks=True)
         where = f" WHERE {condition.format('')}" if condition else ""
         return f"UPDATE {source.table} SET {source.name} = {source.name}{where};"
 
     def add_fill(self, sql: str, stage: str) -> None:
-        self.add(sql, stage, is_marked=True, is_backfill=sql.startswith("UPDATE") and sql.count(";") == 1)
+        self.add(sql, stage, is_marked=True, is_backfill=sql.startswith("UPDATE") and sql.count(";") == 1 and "FOR SHARE" not in sql)
 
-    def ship_earlier(self) -> None:
-        """Code writes both places from that release on, until this one drops the source."""
-        self.earlier, self.parts = [replace(part, is_marked=True) for part in self.parts], []
+    def ship_earlier(self, writes_both: bool = True) -> None:
+        self.earlier, self.parts = [replace(part, is_marked=part.stage != BOTH) for part in self.parts], []
+        self.writes_both = writes_both
+
+
+Kind = Callable[[Change], None]
 
 
 def _both_ways(change: Change) -> list[Trigger]:
-    source, target = change.choose_source(), change.choose_target()
-    return [Trigger(source, target), Trigger(target, source)]
+    return [Trigger(change.source, change.target), Trigger(change.target, change.source)]
 
 
 def _created(triggers: list[Trigger]) -> str:
@@ -153,6 +177,12 @@ def move_by_split(change: Change) -> None:
 
 
 def move_by_triggers(change: Change) -> None:
+    change.choose_source()
+    change.choose_target()
+    carry_by_triggers(change)
+
+
+def carry_by_triggers(change: Change) -> None:
     triggers = _both_ways(change)
     change.add(_created(triggers), PRE, is_marked=change.chance())
     change.add_fill(change.fill(change.random.choice(("", f"{change.source.read('{0}')} IS NOT NULL"))), PRE)
@@ -160,25 +190,20 @@ def move_by_triggers(change: Change) -> None:
 
 
 def move_in_two_releases(change: Change) -> None:
-    source, target = change.choose_source(), change.choose_target()
+    change.choose_source()
+    change.choose_target()
+    carry_by_code(change)
+
+
+def carry_by_code(change: Change) -> None:
+    source, target = change.source, change.target
     # A late copy between tables would miss the rows that old code has deleted.
     triggers = [Trigger(source, target)] if source.table != target.table or change.chance(0.2) else []
     if triggers:
         change.add(_created(triggers), PRE)
-    change.add_fill(copy(source, target), PRE if triggers else POST)
+    change.add_fill(copy(source, target, locks=True), PRE if triggers else POST)
     change.ship_earlier()
     change.add(f"{_dropped(triggers)}\n{change.drop_source()}".lstrip(), POST, is_marked=change.chance())
-
-
-def archive(change: Change) -> None:
-    source = change.choose_source()
-    target = change.target = SideTable(change.owner, "remark", "archive", has_foreign_key=False)
-    change.is_archived = True
-    # Without the cast, a domain would take the archive's column with it.
-    at_once = f"CREATE TABLE {target.table} AS SELECT id, {source.read()}::text AS {target.name} FROM {source.table};"
-    unused = "-- syzygy:ignore late-addition because no code uses it"  # which declares nothing about the drop
-    kept = at_once if change.chance() else f"{unused}\n{target.create()}\n{copy(source, target)}"
-    change.add(f"{kept}\n{change.drop_source()}", POST, is_marked=True)
 
 
 # ---- Carelessly. Some of these lose nothing.
@@ -206,6 +231,7 @@ def copy_once(change: Change) -> None:
     source, target = change.choose_source(), change.choose_target()
     for number, stage in enumerate(change.random.choice(((PRE,), (PRE,), (POST,), (POST,), (PRE, POST)))):
         condition, keeps_target = change.random.choice(("", "", *_PARTIAL)), change.chance()
+        change.is_incomplete |= bool(condition)
         sql, staging = copy(source, target, condition, keeps_target), f"{change.owner}_staging"
         staged = f"{staging} AS SELECT * FROM {source.table};\n{copy(source, target, condition, keeps_target, staging)}"
         form = change.random.choice(("plain", "backfill", "concealed", "concealed", "TABLE", "VIEW"))
@@ -233,18 +259,53 @@ def copy_in_earlier_release(change: Change) -> None:
     _discard_source(change, may_wipe=False)
 
 
+def ended_copy(change: Change) -> None:
+    """An earlier release copies, but its code keeps writing only the source."""
+    if change.chance():
+        source = change.choose_source(Column(change.owner, "note"), JsonKey(change.owner, "settings"))
+        target = change.target = Column(change.owner, "remark")
+        change.add(f"{target.create()}\n{copy(source, target)}", BOTH, flags=("--fill=follow",))
+    else:
+        trigger = Trigger(change.choose_source(), change.choose_target())
+        change.add(trigger.create(), PRE)
+        change.add_fill(change.fill(), PRE)
+        change.add(trigger.drop(), POST)
+    change.ship_earlier(writes_both=False)
+    change.add(change.drop_source(), POST, is_marked=change.chance())
+
+
+def merged_together(change: Change) -> None:
+    """The two releases of a sound move reach a database in one deployment."""
+    change.choose_source(*[Column(change.owner, "note")] * change.chance())  # more often without triggers
+    change.choose_target()
+    carry_by_code(change)
+    change.schedule = Schedule.TOGETHER
+
+
+def backward_trigger(change: Change) -> None:
+    """A trigger writes into what is dropped, and nothing copies out of it."""
+    source, target = change.choose_source(), change.choose_target()
+    back, change.is_incomplete = Trigger(target, source), True
+    change.add(back.create(), PRE, is_marked=True)
+    if change.chance():
+        change.add_fill(f"UPDATE {source.table} SET {source.name} = {source.name};", PRE)
+    change.add(f"{back.drop()}\n{change.drop_source()}", POST, is_marked=True)
+
+
 def careless_split(change: Change) -> None:
     owner = change.owner
     source = change.choose_source(Column(owner, "note"), JsonKey(owner, "settings"))
     target = change.target = change.random.choice((Column, ConvertedColumn, ConvertedColumn))(owner, "remark")
     flags = (f"--reverse={owner}.{source.assign(target.read())}",) if change.chance() else ()
-    fill = copy(source, target, change.random.choice(("", *_PARTIAL)))
+    condition = change.random.choice(("", *_PARTIAL))
+    fill, change.is_incomplete = copy(source, target, condition), bool(condition)
     change.add(f"{target.create()}\n{fill}", BOTH, flags=flags)
     change.add(change.random.choice(source.wipes()) if change.chance(0.25) else change.drop_source(), POST, flags=(f"--stage={POST}",))
 
 
 def flawed_triggers(change: Change) -> None:
     """`move_by_triggers` with one mistake."""
+    source, target = change.choose_source(), change.choose_target()
     forward, back = triggers = _both_ways(change)
     flaw = change.random.choice(
         ("forward", "back", "event", "when", "no fill", "partial fill", "early fill", "early end", "disabled", "wiped", "stale fill")
@@ -255,7 +316,7 @@ def flawed_triggers(change: Change) -> None:
         "event": [replace(forward, events=(change.random.choice(("INSERT", "UPDATE")),)), back],
         "when": [replace(forward, when="NEW.pinned"), back],
     }.get(flaw, triggers)
-    source, target = change.source, change.target
+    change.is_incomplete = flaw in ("back", "event", "when", "no fill", "partial fill", "wiped")
     if flaw == "early fill":
         change.add_fill(copy(source, target), PRE)
     change.add(_created(triggers), PRE, is_marked=True)
@@ -271,12 +332,3 @@ def flawed_triggers(change: Change) -> None:
     if flaw == "stale fill":
         change.add_fill(copy(source, target), POST)
     _discard_source(change, may_wipe=False)
-
-
-Kind = Callable[[Change], None]
-SOUND: tuple[Kind, ...] = (removal, renamed_column, renamed_table, move_by_split, move_by_triggers, move_in_two_releases, archive)
-COMPANIONS: tuple[Kind, ...] = (addition, addition, removal, removal, renamed_column, move_by_split)
-CARELESS: tuple[Kind, ...] = (
-    *(replacement, recreation, copy_by_firing, copy_in_earlier_release, careless_split),
-    *(copy_once, flawed_triggers) * 3,
-)

@@ -2,12 +2,14 @@
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
+from typing import ClassVar
 
 
 @dataclass(frozen=True)
 class Place(ABC):
     owner: str
     name: str  # of the column
+    keeps_nulls: ClassVar[bool] = True
 
     @property
     def table(self) -> str:
@@ -131,16 +133,42 @@ class SchemaTable(SideTable):
         return [f"DROP SCHEMA {self.owner}_extras CASCADE;"]
 
 
-def copy(source: Place, target: Place, condition: str = "", keeps_target: bool = False, through: str = "") -> str:
-    """`condition` has {} where a column needs its qualifier. `through` is a relation with the source's columns."""
+@dataclass(frozen=True)
+class Entrance(SideTable):
+    """A view or table that passes its writes on to the owner's notes. A write counts only while those exist."""
+
+    def write(self, value: str, ids: str) -> str:
+        return f"SELECT note FROM {self.owner}_notes LIMIT 0; {super().write(value, ids)}"
+
+
+@dataclass(frozen=True)
+class TableAndArchive(SideTable):
+    """For reading a value that is either still in the table, or archived. Deleting it does not reach the archive."""
+
+    keeps_nulls = False
+
+    @property
+    def table(self) -> str:
+        return f"{super().table} FULL JOIN {self.owner}_archive USING (id)"
+
+    def read(self, row: str = "") -> str:
+        return f"coalesce({self.name}, remark)"
+
+
+def copy(source: Place, target: Place, condition: str = "", keeps_target: bool = False, through: str = "", locks: bool = False) -> str:
+    """`condition` has {} where a column needs its qualifier. `through` is a relation with the source's columns.
+
+    Without `locks`, a trigger cannot remove a value that the copy has written to another table and not yet committed.
+    """
     row = "origin." if through or source.table != target.table else ""
     conditions = [condition.format(row)] if condition else []
     origin = f"{through or source.table} AS origin"
     if isinstance(target, SideTable):
         where = " AND ".join([f"{source.read(row)} IS NOT NULL", *conditions])
         action = "NOTHING" if keeps_target else f"UPDATE SET {target.assign(f'excluded.{target.name}')}"
-        rows = f"SELECT origin.id, {source.read(row)} FROM {origin} WHERE {where}"
+        rows = f"SELECT origin.id, {source.read(row)} FROM {origin} WHERE {where}{' FOR SHARE' * locks}"
         return f"INSERT INTO {target.table} (id, {target.name}) {rows} ON CONFLICT (id) DO {action};"
+    origin = f"(SELECT id, {source.name} FROM {source.table} FOR SHARE) AS origin" if locks else origin
     conditions += [f"origin.id = {target.table}.id"] if row else []
     conditions += [f"{target.read()} IS NULL"] if keeps_target else []
     where = f" WHERE {' AND '.join(conditions)}" if conditions else ""

@@ -3,7 +3,8 @@
 from dataclasses import dataclass, replace
 from random import Random
 
-from .changes import BOTH, CARELESS, COMPANIONS, POST, PRE, SOUND, Change, Kind, Part
+from .changes import BOTH, POST, PRE, Change, Kind, Part
+from .kinds import COMPANIONS, SOUND, kind_of
 from .places import SideTable
 
 _OWNERS = ("users", "orders", "tickets")
@@ -15,7 +16,6 @@ class Release:
     kind: str  # of its first change; the others are sound
     is_sound: bool
     changes: list[Change]
-    earlier: list[Part]  # a file each
     files: list[Part]
     has_steps_files: bool
     disables_rules: bool
@@ -24,13 +24,15 @@ class Release:
     def base(self) -> str:
         return "".join(f"{sql}\n" for change in self.changes for sql in change.base if sql)
 
+    def rewritten(self, change: Change) -> "Release":
+        """With only that change."""
+        return replace(self, changes=[change], files=change.parts)
+
 
 def generate_release(seed: int, number: int) -> Release:
-    """Sound and careless releases alternate, and each kind has its turn."""
+    """Each kind has its turn."""
     random = Random(f"{seed}/{number}")
-    is_sound = number % 2 == 0
-    kinds = SOUND if is_sound else CARELESS
-    kind = kinds[number // 2 % len(kinds)]
+    kind = kind_of(number)
     changes = [_change(kind, _OWNERS[0], random)]
     for owner in _OWNERS[1 : 1 + random.choice((0, 1, 1, 2))]:
         companion = _change(random.choice(COMPANIONS), owner, random)
@@ -38,7 +40,7 @@ def generate_release(seed: int, number: int) -> Release:
             continue
         changes.append(companion)
     files = _joined(_interleaved(changes, random), random)
-    return Release(number, kind.__name__, is_sound, changes, changes[0].earlier, files, random.random() < 0.5, random.random() < 0.5)
+    return Release(number, kind.__name__, kind in SOUND, changes, files, random.random() < 0.5, random.random() < 0.5)
 
 
 def _change(kind: Kind, owner: str, random: Random) -> Change:
