@@ -28,7 +28,7 @@ function(e2e_python name module)
 endfunction()
 
 file(GLOB_RECURSE modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
-list(FILTER modules EXCLUDE REGEX "^(fixtures|kubernetes|mysql|django_packages|pgbouncer)/")  # all but the first are checks of their own
+list(FILTER modules EXCLUDE REGEX "^(fixtures|kubernetes|mysql|django_packages|pgbouncer|rails)/")  # all but the first are checks of their own
 list(TRANSFORM modules REPLACE "\\.py$" "")
 foreach(module IN LISTS modules)
   string(REGEX REPLACE "(^|/)test_" "\\1" name ${module})

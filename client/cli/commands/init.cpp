@@ -1,4 +1,4 @@
-// syzygy init: finds a project's migrations and their format, and writes syzygy.toml.
+// syzygy init: finds a project's migrations and their format, and writes syzygy.toml, and for Rails an initializer.
 #include <boost/json.hpp>
 #include <cerrno>
 #include <cstdio>
@@ -10,9 +10,12 @@
 #include "base/escaping.h"
 #include "base/shell.h"
 #include "capture/presets.h"
+#include "capture/rails.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
 #include "migration/source/detect.h"
+#include "migration/source/orm_facts.h"
+#include "migration/source/project_orm.h"
 #include "workflow/project.h"
 
 namespace syzygy::cli {
@@ -74,13 +77,38 @@ std::optional<capture::Preset> preset_for(const Settings& settings, const Result
 }
 
 // Returns 0, or the errno. Never replaces a file, and leaves none behind on failure.
-int create_configuration(const std::string& text) {
-  std::FILE* file = std::fopen(kConfigurationFile, "wx");
+int create_new_file(const char* path, const std::string& text) {
+  std::FILE* file = std::fopen(path, "wx");
   if (file == nullptr) return errno;
   int error = std::fputs(text.c_str(), file) < 0 ? errno : 0;
   if (std::fclose(file) != 0 && error == 0) error = errno;
-  if (error != 0) std::remove(kConfigurationFile);
+  if (error != 0) std::remove(path);
   return error;
+}
+
+bool lacks_initializer(const capture::Tool& tool) { return capture::is_rails(tool) && !capture::has_initializer(tool); }
+
+// Returns the line that reports it.
+Attempt<std::string> write_initializer(const capture::Tool& tool) {
+  const std::filesystem::path path = tool.root / capture::kInitializerFile;
+  const std::string name = capture::kInitializerFile;
+  std::error_code ignored;  // creating the file reports it
+  std::filesystem::create_directories(path.parent_path(), ignored);
+  if (const int failed = create_new_file(path.c_str(), std::string(capture::kInitializer))) {
+    return exit_with(kExitUsage, "cannot write " + name + ": " + std::strerror(failed) +
+                                     "; check its directory's permissions, and rerun this command");
+  }
+  return "wrote " + name + ", which needs Rails 7 or later. In production, Rails then sees only the columns in " +
+         capture::kColumnListFile + "\n";
+}
+
+Exit complete_rails_project(const Settings& settings) {
+  const std::string wrote = SYZYGY_TRY(write_initializer(settings.tool));
+  print_result(settings, {{"file", capture::kInitializerFile}},
+               wrote +
+                   "next: check production with syzygy drift --database URL, and run syzygy capture. Ship both files "
+                   "one release ahead of the next rename, fill or type change");
+  return kExitOk;
 }
 
 }  // namespace
@@ -89,6 +117,7 @@ Exit run_command(const Context& context, const InitArgs&) {
   const Settings& s = context.settings;
   std::error_code error;
   if (std::filesystem::exists(kConfigurationFile, error)) {
+    if (lacks_initializer(s.tool)) return complete_rails_project(s);
     return exit_with(kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
   auto project = migration::detect_project(".", s.dir, source_options(s));
@@ -110,12 +139,15 @@ Exit run_command(const Context& context, const InitArgs&) {
     return exit_with(kExitUsage,
                      "cannot create " + directory + ": " + error.message() + "; check --dir and its permissions");
   }
-  if (const int failed =
-          create_configuration(configuration_text(*project, s) + (preset ? capture_section(*preset) : ""))) {
+  if (const int failed = create_new_file(kConfigurationFile,
+                                         configuration_text(*project, s) + (preset ? capture_section(*preset) : ""))) {
     return exit_with(kExitUsage, std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
                                      "; run this command in a directory that this user can write to");
   }
   const char* attributes = mark_steps_as_generated() ? "; .gitattributes marks *.steps as generated" : "";
+  std::string notes(facts_of(migration::orm_of_project(project->directory)).required_setting);
+  if (!notes.empty()) notes += "\n";
+  if (preset && lacks_initializer(preset->tool)) notes += SYZYGY_TRY(write_initializer(preset->tool));
   const std::string evidence = sanitize_line(project->evidence);
   const std::string next =
       preset ? "syzygy capture, which records " + preset->name +
@@ -129,7 +161,7 @@ Exit run_command(const Context& context, const InitArgs&) {
                "wrote syzygy.toml: dir " + directory + ", format " + project->format +
                    (evidence.empty() ? "" : " (detected from " + evidence + ")") +
                    "\nsteps_files is on, so every region needs this version of syzygy or a later one" + attributes +
-                   "\nnext: " + next);
+                   "\n" + notes + "next: " + next);
   return kExitOk;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/escaping.h"
 #include "base/text.h"
+#include "capture/rails.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
 #include "workflow/edit/withdraw.h"
@@ -29,6 +30,8 @@ Exit run_command(const Context& context, const WithdrawArgs& args) {
     text +=
         "  removed " + sanitize_line(path) + "; where its steps have begun, migrate will say how to take them back\n";
   }
+  if (capture::is_rails(s.tool) && capture::has_initializer(s.tool))
+    text += std::string("  to update ") + capture::kColumnListFile + ", run: syzygy capture\n";
   print_result(s, {{verb, boost::json::value_from(done.ids)}, {"written", paths}},
                text + "next: commit and deploy this. Until then, the earlier text can still run");
   return kExitOk;

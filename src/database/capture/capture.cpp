@@ -10,7 +10,10 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "capture/column_list.h"
 #include "capture/loopback.h"
+#include "capture/rails.h"
+#include "capture/rails_guards.h"
 #include "capture/workbench.h"
 #include "db/pacing.h"
 #include "history/captured_table.h"
@@ -35,6 +38,7 @@ Result<schema::Directory> read_with(const CaptureOptions& options, const std::ve
   migration::Listing listing = options.listing;
   for (const CapturedFile& file : files) listing.files.push_back({file.name, listing.path / file.name, file.text, {}});
   if (listing.files.empty()) return schema::Directory{};
+  std::ranges::sort(listing.files, {}, &migration::SourceFile::name);
   // The tool is compared with the originals, also while their steps are outdated.
   std::erase_if(listing.others, [](const auto& other) { return migration::may_be_steps_file(other.first); });
   auto directory = migration::read_listing(listing, {.format = std::string(migration::kPlain.name)});
@@ -234,7 +238,9 @@ Result<bool> changes_schema(const CaptureOptions& options, Workbench& bench, con
 bool has_same_sql(const RecordedMigration& migration, const migration::Script& script) {
   // The digest of a tool step covers its code, for which a hash of the source or its acceptance is the better evidence.
   const bool is_bound_tool_step = script.captured.tool_reason && !read_source_comments(script.text).empty();
-  return (is_bound_tool_step ? matches_shapes : matches_digest)(migration, script.captured.digest);
+  const auto matches = is_bound_tool_step ? matches_shapes : matches_digest;
+  // Released versions captured no guards.
+  return matches(migration, script.captured.digest) || matches(with_rails_guards(migration), script.captured.digest);
 }
 
 // Compares the rows that records remove from the history table. Of two branches, only the one that the tool runs first
@@ -294,46 +300,66 @@ void check_migrations(const schema::Directory& directory, std::size_t start, con
   }
 }
 
+// In these two, the bench has the schema of all files.
+Result<Capture> with_column_list(const Tool& tool, Workbench& bench, std::vector<CapturedFile> files) {
+  Capture result{std::move(files)};
+  if (is_rails(tool)) result.column_list = SYZYGY_TRY(column_list_of(bench, tool));
+  return result;
+}
+
+Result<void> check_column_list(const Tool& tool, Workbench& bench, std::vector<Mismatch>& mismatches) {
+  const std::optional<std::string> written = read_column_list(tool);
+  if (!is_rails(tool) || (!written && !has_initializer(tool))) return {};
+  const std::string current = SYZYGY_TRY(column_list_of(bench, tool));
+  if (written == current) return {};
+  const std::string path = (tool.root / kColumnListFile).lexically_normal().string();
+  mismatches.push_back(
+      {"COLUMN_LIST_OUTDATED", path,
+       path + (written ? " is outdated, so Rails would see the wrong columns or defaults" : " is missing") +
+           "; run syzygy capture, and commit that file"});
+  return {};
+}
+
 }  // namespace
 
-Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options) {
+Result<Capture> capture_new(const CaptureOptions& options) {
   const auto directory = SYZYGY_TRY(read_with(options, {}));
   auto bench = SYZYGY_TRY(Workbench::open(options.tool, options.replay, options.time_limit));
   Recorder recorder(options, bench, directory);
   const auto recording = SYZYGY_TRY(recorder.record());
 
   std::vector<CapturedFile> files;
-  FileNumbers numbers(directory);
+  FileNumbers numbers(directory, options.prefers_timestamps);
   if (!recording.setup.empty()) {
     const auto needed =
         SYZYGY_TRY(changes_schema(options, bench, setup_file(recording.setup, FileNumbers(numbers).next())));
     if (needed) files.push_back(setup_file(recording.setup, numbers.next()));
   }
   for (const RecordedMigration& migration : recording.migrations) {
-    files.push_back(migration_file(migration, numbers.next()));
+    files.push_back(migration_file(with_rails_guards(migration), numbers.next(migration.record.id)));
   }
-  if (files.empty()) return files;
+  if (files.empty()) return with_column_list(options.tool, bench, {});
   const auto built = SYZYGY_TRY(schema_with(options, bench, files));
   const std::string differences = differences_text(recorder.schema(), built);
-  if (differences.empty()) return files;
+  if (differences.empty()) return with_column_list(options.tool, bench, std::move(files));
   return capture_failure("CAPTURE_REFUSED",
                          "the captured SQL does not build the schema that the tool builds:" + differences +
                              "\nRun this tool with syzygy exec, and please report the migration");
 }
 
-Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::string& dump) {
+Result<Capture> capture_baseline(const CaptureOptions& options, const std::string& dump) {
   if (!options.listing.files.empty()) {
     return capture_failure("CAPTURE_REFUSED", "a baseline must be the first file, but " +
                                                   sanitize_line(options.listing.path.string()) +
                                                   " has migrations already; run syzygy capture without --baseline");
   }
-  const std::string number = FileNumbers(schema::Directory{}).next();
+  const std::string number = FileNumbers({}, options.prefers_timestamps).next();
   const auto directory = SYZYGY_TRY(read_with(options, {baseline_file(dump, {}, number)}));
   const auto steps = SYZYGY_TRY(schema::pending_steps(directory, {}, options.request));
   auto bench = SYZYGY_TRY(Workbench::open(options.tool, options.replay, options.time_limit));
   SYZYGY_TRY(bench.load(steps.front()));
   auto rows = SYZYGY_TRY(bench.history_rows());
-  if (!rows.empty()) return baseline_file(dump, std::move(rows), number);
+  if (!rows.empty()) return with_column_list(options.tool, bench, {baseline_file(dump, std::move(rows), number)});
   const std::string table = to_string(options.tool.history);
   return capture_failure("CAPTURE_REFUSED",
                          "the dump has no rows of " + table +
@@ -361,6 +387,7 @@ Result<std::vector<Mismatch>> check_capture(const CaptureOptions& options, const
                           "the tool and the files build different schemas:" + differences +
                               "\nMake the same change in both, or run syzygy capture"});
   }
+  SYZYGY_TRY(check_column_list(options.tool, bench, mismatches));
   return mismatches;
 }
 

@@ -5,6 +5,8 @@
 //   meaning.h, recording.h    cut them into migrations, and detect the programs among them
 //   sources.h                 adds what only their code shows
 //   source_binding.h          notices when that code changes later
+//   rails_guards.h            keeps the conditions that Rails evaluates itself
+//   rails.h, column_list.h    show Rails only the columns of its own release
 //   files.h                   writes the files
 //   workbench.h               holds the scratch database
 //   tool_step.h               later runs a program on a target database, without the proxy
@@ -15,6 +17,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -34,16 +37,22 @@ struct CaptureOptions {
   schema::ReplayOptions replay;
   Duration time_limit{0};  // of each run of the tool
   std::function<void(const std::string&)> on_progress;
+  bool prefers_timestamps = false;  // see FileNumbers
+};
+
+struct Capture {
+  std::vector<CapturedFile> files;
+  std::optional<std::string> column_list = {};  // for Rails
 };
 
 // The files for the migrations that have none. They build the tool's schema, or this fails.
-Result<std::vector<CapturedFile>> capture_new(const CaptureOptions& options);
+Result<Capture> capture_new(const CaptureOptions& options);
 
 // The first file of a directory, from the plain output of pg_dump with the schema and the history table's rows.
-Result<CapturedFile> capture_baseline(const CaptureOptions& options, const std::string& dump);
+Result<Capture> capture_baseline(const CaptureOptions& options, const std::string& dump);
 
 struct Mismatch {
-  std::string reason;  // NOT_CAPTURED, CAPTURE_OUTDATED, SCHEMA_DIFFERS
+  std::string reason;  // NOT_CAPTURED, CAPTURE_OUTDATED, SCHEMA_DIFFERS, COLUMN_LIST_OUTDATED
   std::string file;    // empty: none
   std::string message;
 };

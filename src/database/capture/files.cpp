@@ -19,17 +19,23 @@ namespace syzygy::capture {
 namespace {
 
 constexpr std::size_t kTitleBytesMax = 100;
+constexpr std::size_t kTimestampDigits = 14;
 
 constexpr std::string_view kAboutToolStep =
     "-- The tool runs this migration. The SQL below is what it sent to a database without rows, and serves only the\n"
     "-- checks. Remove the tool marker only together with that SQL, or if it is right for every database.\n";
 
-std::string title_of(const RecordedMigration& migration) {
+bool is_timestamp(const std::string& id) {
+  return id.size() == kTimestampDigits && id.find_first_not_of("0123456789") == std::string::npos;
+}
+
+std::string title_of(const RecordedMigration& migration, const std::string& number) {
   std::string title =
       migration.source && !migration.source->name.empty() ? migration.source->name : migration.record.id;
   const std::size_t dot = title.rfind('.');
   if (dot != std::string::npos && std::isalpha(static_cast<unsigned char>(title[dot + 1])) != 0) title.resize(dot);
   std::ranges::replace_if(title, [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+  if (is_timestamp(number) && title.starts_with(number + "_")) title.erase(0, number.size() + 1);
   return title.substr(0, kTitleBytesMax);
 }
 
@@ -70,13 +76,22 @@ std::unexpected<Error> unwritable(const std::filesystem::path& path, int error) 
 
 }  // namespace
 
-FileNumbers::FileNumbers(const std::vector<migration::Migration>& directory)
-    : last_(directory.empty() ? "0000" : directory.back().id.value) {}
+FileNumbers::FileNumbers(const std::vector<migration::Migration>& directory, bool prefers_timestamps)
+    : keeps_timestamps_(prefers_timestamps && (directory.empty() || is_timestamp(directory.front().id.value))),
+      last_(keeps_timestamps_ ? std::string(kTimestampDigits, '0') : "0000") {
+  if (!directory.empty()) last_ = directory.back().id.value;
+  for (const migration::Migration& one : directory) taken_.insert(one.id.value);
+}
 
-std::string FileNumbers::next() {
+std::string FileNumbers::next(const std::string& tool_id) {
+  if (keeps_timestamps_ && is_timestamp(tool_id) && taken_.insert(tool_id).second) {
+    last_ = std::max(last_, tool_id);
+    return tool_id;
+  }
   do {
     last_ = migration::next_version(last_);
   } while (!last_.ends_with('0'));
+  taken_.insert(last_);
   return last_;
 }
 
@@ -103,8 +118,8 @@ CapturedFile migration_file(const RecordedMigration& migration, const std::strin
     sql = "BEGIN;\n" + sql + "COMMIT;\n";
   if (is_program) sql = sanitize_text(sql);
   // `split` keeps the comments above a blank line in the first file.
-  return {number + "_" + title_of(migration) + ".sql", header + (sql.empty() ? "" : "\n" + sql), migration.record.id,
-          migration.program, migration.hashes.empty()};
+  return {number + "_" + title_of(migration, number) + ".sql", header + (sql.empty() ? "" : "\n" + sql),
+          migration.record.id, migration.program, migration.hashes.empty()};
 }
 
 CapturedFile setup_file(const std::vector<std::string>& statements, const std::string& number) {

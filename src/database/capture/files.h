@@ -2,6 +2,7 @@
 #pragma once
 
 #include <filesystem>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,13 +21,18 @@ struct CapturedFile {
 };
 
 // Numbers the files in tens, which leaves room for the parts that `split` adds.
+//
+// With `prefers_timestamps`, a new directory keeps the tool's timestamps instead, so that two branches never take the
+// same number. Its first file is padded to their width, by which later runs recognise such a directory.
 class FileNumbers {
  public:
-  explicit FileNumbers(const std::vector<migration::Migration>& directory);
-  std::string next();
+  explicit FileNumbers(const std::vector<migration::Migration>& directory, bool prefers_timestamps = false);
+  std::string next(const std::string& tool_id = {});
 
  private:
+  bool keeps_timestamps_;
   std::string last_;
+  std::set<std::string> taken_;
 };
 
 CapturedFile migration_file(const RecordedMigration& migration, const std::string& number);

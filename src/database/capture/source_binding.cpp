@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 
 #include "base/escaping.h"
 #include "base/sha256.h"
+#include "base/step_order.h"
 #include "base/text_decoding.h"
 #include "migration/source/markers.h"
 #include "migration/source/text.h"
@@ -42,12 +44,6 @@ std::set<std::string> acceptances_in(std::string_view accepted) {
     if (!text.empty() && !text.starts_with('#')) lines.emplace(text);
   }
   return lines;
-}
-
-// None if its markers are wrong, which reading the directory reports.
-std::vector<migration::ToolRecord> records_in(const migration::SourceFile& file) {
-  auto marked = migration::read_markers(migration::Dialect::kPostgres, file.text, file.path.string());
-  return marked ? std::move(marked->up.captured.records) : std::vector<migration::ToolRecord>{};
 }
 
 class SourceComparer {
@@ -177,7 +173,46 @@ std::string with_acceptances(std::string_view accepted, std::span<const ChangedS
   return text;
 }
 
+std::vector<migration::ToolRecord> records_in(const migration::SourceFile& file) {
+  auto marked = migration::read_markers(migration::Dialect::kPostgres, file.text, file.path.string());
+  return marked ? std::move(marked->up.captured.records) : std::vector<migration::ToolRecord>{};
+}
+
 bool is_captured(const migration::SourceFile& file) { return !records_in(file).empty(); }
+
+std::vector<SourceFile> uncaptured_sources(const migration::Listing& listing, const std::vector<SourceFile>& files,
+                                           const std::set<std::string>& paths) {
+  std::vector<SourceFile> found;
+  std::ranges::copy_if(files, std::back_inserter(found),
+                       [&](const SourceFile& file) { return paths.contains(file.path) && looks_like_migration(file); });
+  std::vector<std::string> ids;
+  std::set<std::string> captured;
+  for (const migration::SourceFile& sql : listing.files) {
+    if (found.empty()) return found;
+    for (const migration::ToolRecord& record : records_in(sql)) {
+      ids.push_back(record.id);
+      for (const SourceFile* own : own_sources(record.id, found)) captured.insert(own->path);
+    }
+    std::erase_if(found, [&](const SourceFile& file) { return captured.contains(file.path); });
+  }
+  if (found.empty()) return found;
+  const auto directory_of = [](const SourceFile& file) { return std::filesystem::path(file.path).parent_path(); };
+  std::set<std::filesystem::path> directories;
+  for (const std::string& id : ids) {
+    for (const SourceFile* own : own_sources(id, files)) directories.insert(directory_of(*own));
+  }
+  std::erase_if(found, [&](const SourceFile& file) {
+    return (!directories.empty() && !directories.contains(directory_of(file))) || has_later_revision(file, files);
+  });
+  return found;
+}
+
+bool runs_before(const SourceFile& source, const migration::SourceFile& captured) {
+  return is_numbered_migration(source) &&
+         std::ranges::any_of(read_source_comments(captured.text), [&](const SourceHash& other) {
+           return compare_ids(source.name, std::filesystem::path(other.path).filename().string()) < 0;
+         });
+}
 
 Error with_capture_advice(Error error, const migration::Listing& listing) {
   if (error.reason != "MIGRATIONS_TWO_OF_ONE_NUMBER" || !error.metadata.contains("other")) return error;

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -60,8 +61,17 @@ std::string with_acceptances(std::string_view accepted, std::span<const ChangedS
 // Errors: those of read_bytes(); CAPTURE_UNWRITABLE.
 Result<void> accept_sources(const std::filesystem::path& directory, std::span<const ChangedSource> changes);
 
-// Whether the file has a record of the tool.
+// The file's records of the tool. None if its markers are wrong, which reading the directory reports.
+std::vector<migration::ToolRecord> records_in(const migration::SourceFile& file);
 bool is_captured(const migration::SourceFile& file);
+
+// The migrations among `paths` that no file records. A directory without any recorded migration is taken to hold
+// something else, such as tests or another database's migrations, unless no directory has one. Of Alembic's revisions
+// it returns only heads, because a baseline records no others.
+std::vector<SourceFile> uncaptured_sources(const migration::Listing& listing, const std::vector<SourceFile>& files,
+                                           const std::set<std::string>& paths);
+// Whether the tool runs that migration before the one of the captured file, as far as their names show it.
+bool runs_before(const SourceFile& source, const migration::SourceFile& captured);
 
 // An error of read_listing(). If captured files share a number, it advises `capture` instead of renumbering.
 Error with_capture_advice(Error error, const migration::Listing& listing);

@@ -64,6 +64,10 @@ bool begins_with_id(std::string_view name, std::string_view id) {
   return name.starts_with(id) && !is_in_word(name, id.size());
 }
 
+bool quotes_id(const SourceFile& file, const std::string& id) {
+  return file.text.contains("'" + id + "'") || file.text.contains('"' + id + '"');
+}
+
 std::vector<const SourceFile*> matching_sources(const std::vector<SourceFile>& files,
                                                 const std::function<bool(const SourceFile&)>& matches) {
   std::vector<const SourceFile*> found;
@@ -166,9 +170,7 @@ std::optional<SourceFile> source_of(const std::string& id, const std::vector<Sou
   std::vector<const SourceFile*> found = named_sources(id, files);
   SourceFile joined{found.empty() ? "" : found.front()->name, ""};
   if (found.empty()) {
-    found = matching_sources(files, [&](const SourceFile& file) {
-      return file.text.contains("'" + id + "'") || file.text.contains('"' + id + '"');
-    });
+    found = matching_sources(files, [&](const SourceFile& file) { return quotes_id(file, id); });
   }
   for (const SourceFile* file : found) joined.text += file->text + "\n";
   return found.empty() ? std::nullopt : std::optional(std::move(joined));
@@ -183,6 +185,46 @@ std::vector<const SourceFile*> own_sources(const std::string& id, const std::vec
   if (!named.empty()) return named;
   return matching_sources(
       files, [&](const SourceFile& file) { return file.text.contains(id) && declared_revision(file.text) == id; });
+}
+
+bool is_numbered_migration(const SourceFile& file) {
+  constexpr auto kExtensions = std::to_array<std::string_view>({".rb", ".js", ".cjs", ".mjs", ".ts"});
+  const std::size_t digits = file.name.find_first_not_of("0123456789");
+  const auto has_extension = [&](std::string_view extension) { return file.name.ends_with(extension); };
+  return std::ranges::any_of(kExtensions, has_extension) && digits > 0 && !is_in_word(file.name, digits);
+}
+
+bool looks_like_migration(const SourceFile& file) {
+  return is_numbered_migration(file) || (file.name.ends_with(".py") && !declared_revision(file.text).empty());
+}
+
+bool has_later_revision(const SourceFile& file, const std::vector<SourceFile>& files) {
+  const std::string id(declared_revision(file.text));
+  return !id.empty() && std::ranges::any_of(files, [&](const SourceFile& other) {
+    return other.path != file.path && quotes_id(other, id);
+  });
+}
+
+bool has_identifier(std::string_view code, std::string_view name) { return has_whole_word(code, name, "_"); }
+
+std::vector<std::string> ruby_statements(std::string_view source) {
+  std::vector<std::string> statements;
+  std::ptrdiff_t depth = 0;
+  bool continues = false;
+  for (std::string_view line : code_lines(source)) {
+    if (without_plain_strings(line).contains(" # ")) line = migration::trimmed(line.substr(0, line.rfind(" # ")));
+    if (continues) {
+      statements.back().append(" ").append(line);
+    } else {
+      statements.emplace_back(line);
+    }
+    for (const char c : without_plain_strings(line)) {
+      if (c == '(' || c == '[') ++depth;
+      if ((c == ')' || c == ']') && depth > 0) --depth;
+    }
+    continues = depth > 0 || line.ends_with(',') || line.ends_with('=') || line.ends_with('\\');
+  }
+  return statements;
 }
 
 bool has_condition(std::string_view source) {

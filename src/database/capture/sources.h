@@ -34,6 +34,18 @@ std::optional<SourceFile> source_of(const std::string& id, const std::vector<Sou
 // `revision`. They point into `files`.
 std::vector<const SourceFile*> own_sources(const std::string& id, const std::vector<SourceFile>& files);
 
+// Whether its tool would run it in the order of its name, as for 20240101120000_add_votes.rb.
+bool is_numbered_migration(const SourceFile& file);
+// The same, or it is a revision of Alembic.
+bool looks_like_migration(const SourceFile& file);
+// Whether it is a revision that another one builds on.
+bool has_later_revision(const SourceFile& file, const std::vector<SourceFile>& files);
+
+// Whether the name occurs, and not as a part of a longer one.
+bool has_identifier(std::string_view code, std::string_view name);
+// The lines of Ruby code, without comments, each joined with those that continue its list of arguments.
+std::vector<std::string> ruby_statements(std::string_view source);
+
 // Whether it has a branch or a loop with a condition.
 bool has_condition(std::string_view source);
 // Whether it catches errors, which may occur only in a database with rows.

@@ -37,6 +37,8 @@ class Workbench {
 
   // The history table's rows, without the columns that a sequence fills. None if the table does not exist.
   Result<std::vector<migration::ToolRecord>> history_rows();
+  // In a session that lasts until the database is replaced. Error: SCRATCH_FAILED.
+  Result<db::Rows> query(const std::string& sql, const std::vector<Parameter>& parameters = {});
   Result<schema::Description> describe() { return replay_->describe(); }
   [[nodiscard]] const SystemCatalog& catalog() const { return catalog_; }
 
@@ -46,7 +48,6 @@ class Workbench {
 
   Result<void> connect();
   Result<void> read_catalog();
-  Result<db::Rows> query(const std::string& sql, const std::vector<Parameter>& parameters = {});
   Result<void> mark_new_roles(const std::string& earlier_oids, const Transcript& transcript);
   void render_parameters(Sent& statement);
 

@@ -186,14 +186,19 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   if (highest_step == nullptr || was_held_back) return {};
   const StepId& highest = highest_step->id;
   const std::string own = migration_id(id).value;
+  const Migration& original = original_of(migration);
+  const bool has_tools_number = original.may_run_late && !original.up.captured.records.empty();
+  const char* renumber = has_tools_number && request_.for_author
+                             ? "give the tool's own file a later timestamp and run syzygy split"
+                             : "give it a higher number";
   const std::string if_merged =
       request_.for_author ? ""
                           : "\nA merged file keeps its number. Copy its SQL to a new migration, and run: " +
                                 suggest(suggested::kWithdraw, request_.command_flags, {own, "--reason", "..."});
   return refuse("OUT_OF_ORDER",
                 migration.up.path + ": migration " + id.value + " is pending, but the later migration " +
-                    highest.value +
-                    " is already applied; give it a higher number, or apply it with --allow-out-of-order" + if_merged,
+                    highest.value + " is already applied; " + renumber + ", or apply it with --allow-out-of-order" +
+                    if_merged,
                 {{"id", id.value}, {"file", migration.up.path}, {"applied", highest.value}});
 }
 

@@ -64,6 +64,9 @@ struct SplitOptions {
   Orm orm = Orm::kUnknown;  // see orm_of()
   Unreleased unreleased = {};
   bool batches_constants = true;  // see pieces/constant_fills.h
+  // The SQL of the steps that the migration has now. They may have run, so a recipe that has changed since a release
+  // writes the form that it finds there.
+  std::string existing_steps = {};
   // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
   std::span<const GeneratedStep> written_steps = {};
 

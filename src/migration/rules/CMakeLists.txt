@@ -23,7 +23,7 @@ syzygy_library(syzygy_migration_rules enabled_rules.cpp ignore.cpp linter.cpp st
   new_key_blocks_deletes.cpp one_way_copy.cpp trigger_reads_copy.cpp opened_before_drop.cpp overwritten_writes.cpp step_origins.cpp waivers.cpp
   broken_trigger.cpp recreated_table.cpp rejecting_trigger.cpp
   backfill_obstacle.cpp diagnostic.cpp fixes.cpp new_enum_value.cpp text_to_enum.cpp
-  table_move.cpp late_changes.cpp late_data_change.cpp late_update.cpp)
+  table_move.cpp late_changes.cpp late_data_change.cpp late_update.cpp null_in_required_column.cpp)
 # The closed rule about drops.
 target_sources(syzygy_migration_rules PRIVATE
   drops/declarations.cpp drops/doubts.cpp drops/drop_rule.cpp drops/flows.cpp drops/holders.cpp drops/routines.cpp drops/trace.cpp

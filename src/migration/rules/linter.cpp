@@ -158,7 +158,7 @@ class File {
                     .has_down = migration_.down.has_value(),
                     .others_have_down = others_have_down,
                     .assume_required = options_.assume_required,
-                    .orm = orm_of(migration_),
+                    .orm = orm_of(migration_, options_.orm),
                     .staged_by_split = is_staged_by_split(options_.dialect, migration_, options_.stages)};
     std::size_t begun = 0;  // statements
     Drops dropped;

@@ -37,6 +37,7 @@ struct LintOptions {
   std::map<std::string, Severity> severities;  // by rule id
   const Schema* catalogue = nullptr;           // the database, before the first selected migration
   std::stop_token quit;                        // once it is requested, the report is incomplete
+  Orm orm = Orm::kUnknown;                     // of the project
 };
 
 // A statement of a migration that has a steps file, as its author wrote it.

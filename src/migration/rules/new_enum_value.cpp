@@ -3,16 +3,18 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration {
 namespace {
 
 void report_enum_value(const std::string& value, const ObjectName& type, const Subject& subject, Report& report) {
-  const char* client = subject.orm == Orm::kPrisma ? "Prisma" : "SQLAlchemy";
-  report.add({.message = "adds value " + value + " to " + describe(type) +
-                         (subject.orm == Orm::kUnknown ? ", which old code may read"
-                                                       : std::string(": ") + client + " in old code cannot read it"),
-              .about = type});
+  const OrmFacts facts = facts_of(subject.orm);
+  report.add(
+      {.message = "adds value " + value + " to " + describe(type) +
+                  (facts.rejects_unknown_enum_value ? ": " + std::string(facts.name) + " in old code cannot read it"
+                                                    : ", which old code may read"),
+       .about = type});
 }
 
 // ORMs also add values by replacing the type.
@@ -53,8 +55,9 @@ const Rule kNewEnumValue{
     .despite_stage = true,
     .triggers = "ALTER TYPE ... ADD VALUE, or a column gets another enum type that has more values.",
     .why =
-        "Once new code writes the value, old code reads it, also after a rollback. Prisma and SQLAlchemy then fail the "
-        "whole query, so syzygy check asks in their projects. In others it mentions the value in one line.",
+        "Once new code writes the value, old code reads it, also after a rollback. Prisma, SQLAlchemy and Hibernate "
+        "then fail the whole query, so syzygy check asks in their projects. In others it mentions the value in one "
+        "line.",
     .safe = "Release the value and the model first, and write it only in the next release.",
     .fires = {{.sql = "ALTER TYPE mood ADD VALUE 'fine'",
                .seen = "SELECT count(*) = 1 FROM pg_enum WHERE enumlabel = 'fine'"}},

@@ -1,5 +1,6 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/source/orm_facts.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
@@ -24,6 +25,7 @@ bool changes_function_result(const Action& action, const Subject& subject) {
 }
 
 void check_prepared_result_type(const Action& action, const Subject& subject, Report& report) {
+  if (facts_of(subject.orm).survives_new_result_type) return;
   if (action.is<op::RenameColumn>() && is_split_helper(action.part)) {  // the converted copy takes the column's name
     report.add("changes the type of column " + new_name_of(action) + " of " + describe(action.object) +
                ", so prepared statements that return it fail");

@@ -1,12 +1,17 @@
 #include "migration/rules/messages.h"
 #include "migration/rules/replaced.h"
 #include "migration/rules/rules.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration {
 namespace {
 
 void check_rename_table(const Action& action, const Subject& subject, Report& report) {
   if (!renames(action, ObjectKind::kTable)) return;
+  // Rails renames a table's sequence this way, and looks its name up.
+  if (facts_of(subject.orm).reads_catalog && subject.schema.kind_of(action.object) == ObjectKind::kSequence &&
+      action.object.name.ends_with("_seq"))
+    return;
   // A view or another table replaces it in the same transaction.
   if (is_recreated_later({ObjectKind::kView, action.object.schema, action.object.name}, subject)) return;
   // New code has used a view under the new name until now.

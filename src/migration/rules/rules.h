@@ -52,6 +52,7 @@ extern const Rule kLoosenConstraint;
 extern const Rule kStaleCopy;
 extern const Rule kStaleFill;
 extern const Rule kTextToEnum;
+extern const Rule kNullInRequiredColumn;
 extern const Rule kAttachPartition;
 extern const Rule kCheckScan;
 extern const Rule kCluster;

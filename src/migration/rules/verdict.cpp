@@ -13,6 +13,7 @@
 #include "migration/rules/step_origins.h"
 #include "migration/rules/steps_lint.h"
 #include "migration/rules/waivers.h"
+#include "migration/source/orm_facts.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
 
@@ -36,12 +37,19 @@ struct Judged {
   [[nodiscard]] bool can_be_stopped() const { return !has_begun && !predates_stages(); }
 };
 
-bool is_objection(const Finding& finding, const Judged& judged) {
+// Nullopt unless the rule is about only some libraries.
+std::optional<bool> harms_client(const Rule& rule, const OrmFacts& facts) {
+  if (&rule == &kNewEnumValue) return facts.rejects_unknown_enum_value;
+  if (&rule == &kTextToEnum) return facts.casts_to_enum;
+  if (&rule == &kNullInRequiredColumn) return facts.rejects_null != RejectsNull::kNever;
+  return std::nullopt;
+}
+
+bool is_objection(const Finding& finding, const Judged& judged, Orm of_project) {
   const Rule& rule = *finding.rule;
   const StageDecision& decision = judged.decision;
   if (finding.ignored_because) return false;
-  const Orm orm = orm_of(*judged.migration);
-  if ((&rule == &kNewEnumValue && orm == Orm::kUnknown) || (&rule == &kTextToEnum && orm != Orm::kPrisma)) return false;
+  if (!harms_client(rule, facts_of(orm_of(*judged.migration, of_project))).value_or(true)) return false;
   if (rule.ruling.only_before_deployment && decision.stage != Stage::kPreDeploy) return false;
   switch (rule.consequence) {
     case Consequence::kAdvice:
@@ -97,7 +105,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   const bool listed = options.list_answered && judged.waiver == Waiver::kQuestions &&
                       rule.consequence == Consequence::kFailsRelease &&
                       !is_answered(finding, Waiver::kNone, options.stages);
-  if (!is_objection(finding, judged) || (answered && !listed)) return std::nullopt;
+  if (!is_objection(finding, judged, options.orm) || (answered && !listed)) return std::nullopt;
   const Ruling& ruling = rule.ruling;
   Objection objection;
   objection.consequence = rule.consequence;
@@ -188,6 +196,7 @@ LintOptions hazards_only(const VerdictOptions& options) {
   lint_options.dialect = options.dialect;
   lint_options.stages = options.stages;
   lint_options.quit = options.quit;
+  lint_options.orm = options.orm;
   lint_options.one_plan = true;
   lint_options.assume_required = true;
   lint_options.deduplicate = true;
@@ -202,7 +211,7 @@ LintOptions hazards_only(const VerdictOptions& options) {
       lint_options.severities.emplace(id, Severity::kOff);
     } else if (given != options.severities.end() && (blocks || rule->ruling.setting == AnsweringSetting::kSeverity)) {
       lint_options.severities.insert(*given);
-    } else if (rule == &kNewEnumValue || rule == &kTextToEnum) {  // `lint` has them off
+    } else if (harms_client(*rule, {}).has_value()) {  // `lint` has them off
       lint_options.severities.emplace(id, Severity::kWarning);
     }
   }

@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "migration/rules/diagnostic.h"
 #include "migration/rules/rule.h"
+#include "migration/source/orm.h"
 #include "migration/source/source.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/statements.h"
@@ -106,7 +107,8 @@ struct VerdictOptions {
   std::set<std::string> released_with = {};         // the paths of the release's migrations that are not judged now
   bool splits_branch = false;                       // `syzygy split` without arguments would prepare these migrations
   std::set<std::size_t> accepted_losses =
-      {};  // the indexes of the migrations that may drop the source of a PendingCopy
+      {};                   // the indexes of the migrations that may drop the source of a PendingCopy
+  Orm orm = Orm::kUnknown;  // of the project
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.

@@ -7,6 +7,7 @@
 #include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
 #include "migration/source/order.h"
+#include "migration/source/orm.h"
 #include "migration/source/other_tools.h"
 #include "migration/source/source.h"
 #include "migration/source/steps.h"
@@ -300,6 +301,12 @@ void take_templates(const fs::path& directory, const SourceOptions& options, Lis
   }
 }
 
+// Rails applies a migration that is merged after later ones, and so does a captured file under Rails's own number.
+bool has_rails_number(const Migration& migration) {
+  const std::vector<ToolRecord>& records = migration.up.captured.records;
+  return records.size() == 1 && records.front().id == migration.id.value && orm_of(records.front()) == Orm::kRails;
+}
+
 }  // namespace
 
 Result<Listing> list_directory(const fs::path& directory, const SourceOptions& options) {
@@ -348,7 +355,7 @@ Result<std::vector<Migration>> read_listing(const Listing& listing, const Source
                       std::to_string(kMigrationsMax) + "; squash the old ones into one");
   }
   SYZYGY_TRY(order_and_identify(migrations, *format));
-  for (Migration& migration : migrations) migration.may_run_late = format->runs_late;
+  for (Migration& migration : migrations) migration.may_run_late = format->runs_late || has_rails_number(migration);
   take_steps_files(listing, options.dialect, migrations);
   return migrations;
 }

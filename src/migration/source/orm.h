@@ -1,21 +1,18 @@
 // orm.h - the library through which an application reads its tables, as far as its migrations show it. Pure.
+//
+// Do not test for a particular library. Ask orm_facts.h how it behaves.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 
 #include "migration/source/steps.h"
 
 namespace syzygy::migration {
 
-// Both named ones fail on a row that has an enum value which their model lacks.
-enum class Orm : std::uint8_t { kUnknown, kPrisma, kSqlAlchemy };
+enum class Orm : std::uint8_t { kUnknown, kPrisma, kSqlAlchemy, kRails, kKnex, kTypeOrm, kDrizzle, kHibernate };
 
-inline Orm orm_of(const Migration& migration) {
-  const Migration& original = original_of(migration);
-  if (original.of_prisma) return Orm::kPrisma;
-  const auto is_alembics = [](const ToolRecord& record) { return record.table.id_column == "version_num"; };
-  return std::ranges::any_of(original.up.captured.records, is_alembics) ? Orm::kSqlAlchemy : Orm::kUnknown;
-}
+// `of_project` applies if the migration shows none; see project_orm.h.
+Orm orm_of(const Migration& migration, Orm of_project = Orm::kUnknown);
+Orm orm_of(const ToolRecord& record);
 
 }  // namespace syzygy::migration

@@ -136,4 +136,16 @@ std::optional<std::vector<GuardedStatements>> read_guarded_block(std::string_vie
   return groups;
 }
 
+std::string with_existence_test(const std::string& statement) {
+  const TokenList tokens(Dialect::kPostgres, statement);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (!tokens.is_any(i, {"ADD", "DROP"})) continue;
+    std::size_t last = i == 0 ? 1 : i;  // DROP INDEX
+    if (tokens[last + 1].is_any({"COLUMN", "CONSTRAINT", "CONCURRENTLY"})) ++last;
+    if (tokens[last + 1].is("IF")) break;
+    return std::string(statement).insert(tokens[last].end(), tokens[i].is("ADD") ? " IF NOT EXISTS" : " IF EXISTS");
+  }
+  return statement;
+}
+
 }  // namespace syzygy::migration

@@ -1,4 +1,5 @@
-// existence_tests.h - reads a DO block that only runs statements if objects exist, or do not. Pure; accepts any bytes.
+// existence_tests.h - reads and writes SQL that only runs statements if objects exist, or do not. Pure; accepts any
+// bytes.
 #pragma once
 
 #include <cstdint>
@@ -28,5 +29,8 @@ struct GuardedStatements {
 
 // Nullopt if the block has anything else, such as a variable, an ELSE or another condition.
 std::optional<std::vector<GuardedStatements>> read_guarded_block(std::string_view statement);
+
+// Adds IF [NOT] EXISTS, unless it is there. REQUIRES: it only adds a column, or drops a column, constraint or index.
+std::string with_existence_test(const std::string& statement);
 
 }  // namespace syzygy::migration

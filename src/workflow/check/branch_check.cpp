@@ -19,11 +19,13 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/detect.h"
+#include "migration/source/project_orm.h"
 #include "migration/source/steps.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
 #include "workflow/check/merged_checks.h"
+#include "workflow/check/rails_checks.h"
 #include "workflow/check/stale_steps.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
@@ -138,6 +140,7 @@ std::vector<bool> pending_of(const Config& config, const std::vector<migration::
 migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector<migration::Migration>& migrations,
                                          const BranchFiles& files, const CheckOptions& args) {
   migration::VerdictOptions options = verdict_options(config);
+  options.orm = migration::orm_of_project(config.dir);
   options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
   return project_verdict(migrations, pending_of(config, migrations, files), options);
 }
@@ -309,6 +312,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   const auto [listing, migrations] = read_as_merged(config, std::move(there), files);
   report.extends_tool_history = extends_tool_history(config, files, listing);
   add_outdated_captures(config, files, listing, report.problems);
+  add_uncaptured(config, report.base, listing, report.problems);
   if (!migrations) {
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), listing)));
     return report;
@@ -326,6 +330,8 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
     put_verdict_first(branch_verdict(config, *migrations, files, args), *migrations, report);
   }
+  std::ranges::move(check_rails_columns(config, report.base, *migrations, pending_of(config, *migrations, files)),
+                    std::back_inserter(report.problems));
   return report;
 }
 

@@ -3,12 +3,16 @@
 #include <algorithm>
 
 #include "capture/source_binding.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::workflow {
 
 bool extends_tool_history(const Config& config, const BranchFiles& branch, const migration::Listing& listing) {
+  const auto may_be_refused = [](const migration::ToolRecord& record) {
+    return !facts_of(orm_of(record)).accepts_newer_history;
+  };
   const auto is_new_capture = [&](const migration::SourceFile& file) {
-    return branch.added.contains(file.name) && capture::is_captured(file);
+    return branch.added.contains(file.name) && std::ranges::any_of(capture::records_in(file), may_be_refused);
   };
   return std::ranges::any_of(listing.files, is_new_capture) ||
          (config.migrates_at_startup == true && !branch.added.empty());
@@ -26,6 +30,25 @@ void add_outdated_captures(const Config& config, const BranchFiles& branch, cons
     if (!added && branch.merged.contains(change.name)) continue;  // its source is not in this work tree either
     problems.push_back(problem_in("CAPTURE_OUTDATED", change.file,
                                   message_of(change, added ? unmerged(config) : capture::Merged::kYes)));
+  }
+}
+
+std::vector<capture::SourceFile> uncaptured_on_branch(const Config& config, const std::string& base,
+                                                      const migration::Listing& listing) {
+  if (config.tool.run.empty()) return {};
+  const auto changed = changed_since(config.tool.root.string(), base);
+  if (!changed) return {};
+  return capture::uncaptured_sources(listing, capture::read_source_files(config.tool), *changed);
+}
+
+void add_uncaptured(const Config& config, const std::string& base, const migration::Listing& listing,
+                    std::vector<CheckProblem>& problems) {
+  for (const capture::SourceFile& source : uncaptured_on_branch(config, base, listing)) {
+    problems.push_back({"NOT_CAPTURED",
+                        {.file = (config.tool.root / source.path).lexically_normal().string(),
+                         .problem = "this migration is not captured, so syzygy would neither check nor apply it",
+                         .fixes = {{migration::Fix::Kind::kCommand, "capture it",
+                                    config.steps_files ? "syzygy split" : "syzygy capture"}}}});
   }
 }
 

@@ -7,6 +7,7 @@
 #include "base/escaping.h"
 #include "base/join.h"
 #include "base/step_order.h"
+#include "capture/rails.h"
 #include "migration/source/detect.h"
 #include "migration/source/text.h"
 #include "workflow/check/captured_checks.h"
@@ -31,20 +32,47 @@ Result<capture::CaptureOptions> capture_options(const Context& context, const Ca
   }
   ProjectFiles project;
   if (!config.setup_file.empty()) project.setup = SYZYGY_TRY(read_sql_file("--setup-file", config.setup_file));
-  return capture::CaptureOptions{config.tool,
-                                 std::move(listing),
-                                 replay_request(context),
-                                 replay_options(context, project),
-                                 args.time_limit,
-                                 [&reporter = context.reporter](const std::string& line) { reporter.info(line); }};
+  return capture::CaptureOptions{config.tool, std::move(listing), replay_request(context),
+                                 replay_options(context, project), args.time_limit,
+                                 [&reporter = context.reporter](const std::string& line) { reporter.info(line); },
+                                 // Without steps files, split needs free numbers.
+                                 config.steps_files && capture::is_rails(config.tool)};
 }
 
-Result<std::vector<capture::CapturedFile>> baseline_from(const capture::CaptureOptions& options,
-                                                         const std::string& path) {
+Result<capture::Capture> baseline_from(const capture::CaptureOptions& options, const std::string& path) {
   auto bytes = migration::read_bytes(path);
   const auto dump = SYZYGY_TRY(bytes ? migration::clean_text(std::move(*bytes), path) : bytes);
-  auto file = SYZYGY_TRY(capture::capture_baseline(options, dump));
-  return std::vector{std::move(file)};
+  return capture::capture_baseline(options, dump);
+}
+
+void warn_of_missing_initializer(const Context& context) {
+  if (!capture::is_rails(context.config.tool) || capture::has_initializer(context.config.tool)) return;
+  context.reporter.warn(fmt::format(
+      "{} is missing, so Rails fails when a column is dropped, renamed or filled. To add it, {}. Ship the result one "
+      "release ahead of such a change",
+      capture::kInitializerFile, capture::kColumnListSetup));
+}
+
+Result<void> write_column_list(const Context& context, const std::string& text) {
+  if (capture::read_column_list(context.config.tool) == text) return {};
+  const std::filesystem::path path = (context.config.tool.root / capture::kColumnListFile).lexically_normal();
+  std::error_code ignored;  // writing the file reports it
+  std::filesystem::create_directories(path.parent_path(), ignored);
+  SYZYGY_TRY(capture::replace_file(path, text));
+  context.reporter.info("wrote " + sanitize_line(path.string()));
+  return {};
+}
+
+// The names of the captured files before which the branch has since put another migration.
+std::set<std::string> overtaken_files(const Config& config, const std::string& base,
+                                      const migration::Listing& listing) {
+  std::set<std::string> names;
+  for (const capture::SourceFile& source : uncaptured_on_branch(config, base, listing)) {
+    for (const migration::SourceFile& file : listing.files) {
+      if (capture::runs_before(source, file)) names.insert(file.name);
+    }
+  }
+  return names;
 }
 
 void warn_of_unbound(const Context& context, const std::vector<capture::CapturedFile>& files) {
@@ -86,24 +114,27 @@ Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& co
   const Config& config = context.config;
   auto options = SYZYGY_TRY(or_exit(kExitPlan, capture_options(context, args)));
   const auto branch = captured_branch(config, args);
-  std::set<std::string> outdated;
+  const std::string base = base_of(config, args).value_or("HEAD");
+  std::set<std::string> outdated = overtaken_files(config, base, options.listing);
   for (const capture::ChangedSource& change : capture::changed_sources(options.listing, options.tool)) {
     if (args.replaces_outdated) outdated.insert(change.name);
   }
-  const auto old = SYZYGY_TRY(or_exit(kExitPlan, set_aside(config, base_of(config, args).value_or("HEAD"),
-                                                           branch.value_or(BranchFiles{}), outdated, options.listing)));
+  const auto old = SYZYGY_TRY(
+      or_exit(kExitPlan, set_aside(config, base, branch.value_or(BranchFiles{}), outdated, options.listing)));
   if (auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
     const auto mismatches =
         source_mismatches(args.replaces_outdated ? capture::Merged::kNo : unmerged(config), changes, branch);
     const std::string text = join_text(mismatches, "\n", &capture::Mismatch::message);
     return exit_with(kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
   }
-  auto files = SYZYGY_TRY(from_replay(
+  auto [files, column_list] = SYZYGY_TRY(from_replay(
       context, args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline)));
   const auto written = old.empty() ? capture::write_new_files(config.dir, files) : replace_captured(config, old, files);
   if (!written)
     return exit_with(written.error().reason == "CAPTURE_OUTDATED" ? kExitPlan : kExitUsage, written.error());
+  if (column_list) SYZYGY_TRY(or_exit(kExitUsage, write_column_list(context, *column_list)));
   warn_of_unbound(context, files);
+  warn_of_missing_initializer(context);
   return files;
 }
 
@@ -118,6 +149,7 @@ Attempt<std::vector<capture::Mismatch>> check_captured(const Context& context, c
   const auto branch = captured_branch(context.config, args);
   if (!branch) return exit_with(kExitUsage, branch.error().message);
   if (!changes.empty()) return source_mismatches(unmerged(context.config), changes, branch);
+  warn_of_missing_initializer(context);
   return SYZYGY_TRY(from_replay(context, capture::check_capture(options, branch->added)));
 }
 

@@ -9,6 +9,7 @@
 #include "migration/rewrite/refusals.h"
 #include "migration/rewrite/steps_binding.h"
 #include "migration/rewrite/steps_layout.h"
+#include "migration/source/project_orm.h"
 #include "migration/source/text.h"
 #include "migration/sql/white_space.h"
 #include "workflow/pending/steps_checks.h"
@@ -67,7 +68,10 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   options.writes_steps = of_.writes_steps;
   options.unreleased = unreleased_;
   if (of_.migration.steps_file) options.written_steps = of_.migration.steps_file->steps;
-  options.orm = orm_of(of_.migration);
+  options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir));
+  if (of_.migration.steps_file) {
+    for (const migration::GeneratedStep& step : of_.migration.steps_file->steps) options.existing_steps += step.up.text;
+  }
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;
   if (of_.schema.database) options.catalogue = &*of_.schema.database;

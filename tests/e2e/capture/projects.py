@@ -8,6 +8,7 @@ from pathlib import Path
 
 from ..support import tools
 from ..support.processes import BOUND
+from ..support.rails import rails_environment
 from ..support.site import Ended
 
 # Those that are programs, and the reason that capture must give.
@@ -164,12 +165,13 @@ class Rails(Project):
         (self.root / "bin/rails").chmod(0o755)
         self.put("Rakefile", 'require_relative "config/application"\nRails.application.load_tasks\n')
         self.put("config.ru", "")
-        self.put("config/database.yml", "development:\n  adapter: postgresql\n")
+        self.put("config/database.yml", "development:\n  adapter: postgresql\nproduction:\n  adapter: postgresql\n")
         self.put("config/environment.rb", 'require_relative "application"\nRails.application.initialize!\n')
         application = """
             require "rails"
             require "active_record/railtie"
             class Shop < Rails::Application
+              config.load_defaults 7.2
               config.eager_load = false
             end
             """
@@ -179,12 +181,15 @@ class Rails(Project):
     def write(self, number: int, name: str, code: str = "") -> None:
         model = 'def account = @account ||= Class.new(ActiveRecord::Base) { self.table_name = "accounts" }'
         text = (
-            f"class {name.title().replace('_', '')} < ActiveRecord::Migration[6.1]\n{model}\ndef up\n{code or self.code[name]}\nend\nend\n"
+            f"class {name.title().replace('_', '')} < ActiveRecord::Migration[7.2]\n{model}\ndef up\n{code or self.code[name]}\nend\nend\n"
         )
         self.put(f"db/migrate/2024010100000{number}_{name}.rb", text)
 
     def migrate_command(self) -> list[str]:
         return ["bin/rails", "db:migrate"]
+
+    def environment(self) -> dict[str, str]:
+        return rails_environment()
 
 
 class NodeProject(Project):

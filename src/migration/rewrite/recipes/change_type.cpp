@@ -13,6 +13,7 @@
 #include "migration/rules/text_to_enum.h"
 #include "migration/rules/type_family.h"
 #include "migration/schema/types.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration::recipes {
 namespace {
@@ -125,7 +126,7 @@ Result<void> check_column_users(const Context& context, const Action& action, co
 Result<std::string> check_conversion(const Context& context, const Action& action, const Preconditions& preconditions) {
   const std::string changes = "changes the type of " + described(action);
   const KnownColumn* old = context.schema.column(action.object, action.part);
-  if (context.options.orm == Orm::kPrisma && old != nullptr &&
+  if (facts_of(context.options.orm).casts_to_enum && old != nullptr &&
       is_text_to_enum(context.schema, old->type, action.get<op::AlterColumnType>().type)) {
     return context.refuse(changes + " from text to an enum: " + kPrismaCastsToEnum, {model_fix(kEnumUnderNewName)});
   }
@@ -195,9 +196,11 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
                     ? with_late_effect("keeps its old type until the post-deploy migrations", late_effect(action))
                     : "gets its new type before the deployment. Old code may notice that in functions that take "
                       "the old type, in values that are no longer rounded, and in drivers that map types strictly"));
-  context.note("prepared statements that return " + described(action) +
-               " fail after the swap, and a prepared SELECT * also after the first step, unless the driver prepares "
-               "them again; behind PgBouncer, run RECONNECT");
+  if (!facts_of(context.options.orm).survives_new_result_type) {
+    context.note("prepared statements that return " + described(action) +
+                 " fail after the swap, and a prepared SELECT * also after the first step, unless the driver prepares "
+                 "them again; behind PgBouncer, run RECONNECT");
+  }
   const KnownColumn* known = context.schema.column(action.object, action.part);
   if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type))) {
     context.note("node-postgres and postgres.js return a bigint as a string, so " + described(action) +

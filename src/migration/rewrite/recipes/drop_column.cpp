@@ -9,6 +9,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/reversal.h"
+#include "migration/source/orm_facts.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 
@@ -76,6 +77,22 @@ bool is_copied_back(const Context& context, const Action& action) {
                              [&](const std::string& value) { return has_any_name(value, {&action.part, 1}, 0); });
 }
 
+// Old code will read NULL from the required column. That is a question if its library is known to fail then.
+Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column) {
+  const OrmFacts facts = facts_of(context.options.orm);
+  if (facts.rejects_null_in(column.type)) {
+    return ask_for_default(context, action,
+                           fmt::format("drops {}, which old {} code requires in the rows that new code inserts",
+                                       described(action), facts.name),
+                           "Which value do those rows get?",
+                           {default_fix("if old code never uses them", action, "NULL")});
+  }
+  context.note("old code may read NULL from " + described(action) +
+               " in the rows that new code inserts. If old code needs a value there, split again with " +
+               default_fix("", action).code);
+  return {};
+}
+
 Replacement drop_column(const Context& context, const Action& action, const ClassifiedAction&) {
   if (context.drops_what_was_added_apart(action)) return drop_new_column(context, action);
   const KnownTable* table = context.schema.table(action.object);
@@ -101,12 +118,8 @@ Replacement drop_column(const Context& context, const Action& action, const Clas
   // The triggers of a move to another table would take a default for a value.
   const bool is_exported = context.memory.exported.contains(apart_key(action.object, action.part));
   const auto given = is_exported ? "NULL" : context.given_default(action);
-  if (!given && column != nullptr && context.options.orm == Orm::kPrisma && !is_copied_back(context, action)) {
-    return ask_for_default(
-        context, action,
-        "drops " + described(action) + ", which old Prisma code requires in the rows that new code inserts",
-        "Which value do those rows get?", {default_fix("if old code never uses them", action, "NULL")});
-  }
+  if (!given && column != nullptr && !is_copied_back(context, action))
+    SYZYGY_TRY(announce_null(context, action, *column));
   if (given && !match_sql(*given, "NULL")) {
     SYZYGY_TRY(check_given_default(context, action, *given));
     pieces.push_back(drop_prelude(context, action, set_default_piece(context, Stage::kPreDeploy, action, *given)));

@@ -11,6 +11,7 @@
 #include "migration/rules/messages.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/schema/types.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration::recipes {
 namespace {
@@ -39,12 +40,55 @@ std::string require_same_type(const std::string& table, const std::string& colum
                      as_sql_text(table), as_sql_text(column), as_sql_text(copy));
 }
 
+// These two set syzygy_conflict if an INSERT has certainly given the original column a value. In the first, any value
+// counts as the default of a column that has one.
+std::string conflict_without_default(const std::string& column) {
+  return fmt::format(
+      R"(    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL AND NOT EXISTS (SELECT FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+      WHERE attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND attname = {original_name}
+        AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL));
+)",
+      fmt::arg("original", field_name(column)), fmt::arg("original_name", as_sql_text(column)));
+}
+
+// It reads the default from the catalog, because a later migration may change it. Dynamic SQL would hide from every
+// analysis what the trigger does, so it accepts only a literal that is valid input for the column's type.
+std::string conflict_with_constant_default(const std::string& column) {
+  return fmt::format(R"sql(    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL;
+    FOR syzygy_default IN  -- the literal is NULL unless the default is a constant
+      SELECT NEW.{original} AS syzygy_value, CASE
+          WHEN syzygy_parts[2] IN (syzygy_type, 'text', 'character varying', 'integer', 'bigint') OR syzygy_parts[3] !~ '[.]'
+            OR coalesce(syzygy_parts[2], 'numeric') = 'numeric' AND syzygy_type IN ('numeric', 'real', 'double precision')
+          THEN coalesce(replace(syzygy_parts[1], repeat(chr(39), 2), chr(39)), syzygy_parts[3]) END AS syzygy_literal
+        FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
+          format_type(CASE typbasetype WHEN 0 THEN atttypid ELSE typbasetype END, -1) AS syzygy_type,
+          regexp_match(coalesce(pg_get_expr(adbin, adrelid), typdefault), '^(?:''([^[.backslash.]]*)''::([^'']+)|([0-9.]+|true|false))$') AS syzygy_parts
+        WHERE attrelid = ANY (TG_RELID || ARRAY(SELECT pg_partition_ancestors(TG_RELID)::oid)) AND attname = {original_name}
+          AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL)
+    LOOP
+      syzygy_default.syzygy_value := syzygy_default.syzygy_literal;
+      syzygy_conflict := syzygy_conflict AND syzygy_default.syzygy_literal IS NOT NULL
+        AND ROW(syzygy_default.syzygy_value)::text <> ROW(NEW.{original})::text;
+    END LOOP;
+)sql",
+                     fmt::arg("original", field_name(column)), fmt::arg("original_name", as_sql_text(column)));
+}
+
+// Released versions never did, and their steps stay as they are.
+bool compares_with_default(const Context& context, const KnownColumn& known) {
+  const bool is_domain = context.schema.stored_as(known.type) != known.type;
+  return (known.has_default || is_domain) &&
+         !context.options.existing_steps.contains(conflict_without_default(known.name));
+}
+
 // The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
 //
 // A statement that gives both columns different values is resolved by the one that it changes, and otherwise rejected.
-// An INSERT has no earlier values, and cannot tell a default in the original column from a given value. It therefore
-// signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had named both.
-std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known) {
+// An INSERT has no earlier values, and cannot tell a default in the original column from the same value given. It
+// therefore signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had
+// named both.
+std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known,
+                        const std::string& insert_conflict) {
   const std::string original = field_name(rename.part);
   const bool marks_omission = !bridge.column_default.empty();
   const auto changed = [](const std::string& column) { return differs_sql("NEW." + column, "OLD." + column); };
@@ -75,10 +119,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
       NEW.{original} := NEW.{copy};
     END IF;
   ELSIF {differ} AND {given} THEN
-    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL AND NOT EXISTS (SELECT FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
-      WHERE attrelid IN (TG_RELID, pg_partition_root(TG_RELID)) AND attname = {original_name}
-        AND (atthasdef OR attidentity <> '' OR typdefault IS NOT NULL));
-    IF syzygy_conflict AND NEW.{copy} IS NOT DISTINCT FROM NULL THEN  -- some ORMs insert NULL into every unused column
+{insert_conflict}    IF syzygy_conflict AND NEW.{copy} IS NOT DISTINCT FROM NULL THEN  -- some ORMs insert NULL into every unused column
       syzygy_conflict := false;
       NEW.{copy} := NEW.{original};
     END IF;
@@ -89,7 +130,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
   END IF;
 )",
              fmt::arg("copy", bridge.column), fmt::arg("original", original),
-             fmt::arg("original_name", as_sql_text(rename.part)), fmt::arg("signal", bridge.read_signal()),
+             fmt::arg("insert_conflict", insert_conflict), fmt::arg("signal", bridge.read_signal()),
              fmt::arg("token", token), fmt::arg("no_default", no_default),
              fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("keeps_original", keeps_original),
              fmt::arg("differ", differs_sql("NEW." + original, "NEW." + bridge.column)),
@@ -117,7 +158,11 @@ Bridge renaming_bridge(const Context& context, const Action& action) {
                          {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
                           {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
   bridge.declarations = "  syzygy_conflict boolean;\n";
-  bridge.body = rename_body(bridge, action, *known);
+  const bool compares = compares_with_default(context, *known);
+  if (compares) bridge.declarations += "  syzygy_default record;\n";
+  bridge.body =
+      rename_body(bridge, action, *known,
+                  compares ? conflict_with_constant_default(action.part) : conflict_without_default(action.part));
   bridge.backfill = bridge.column + " = " + old_name;
   bridge.condition = same_value(bridge.column, old_name);
   bridge.repair = rename_repair(bridge.table, old_name, bridge.column);
@@ -249,8 +294,10 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   const bool lacks_indexes = indexes.empty() && context.schema.is_indexed(action.object, action.part);
   context.note("until the post-deploy migrations, " + new_name_of(action) + " lacks the " +
                (lacks_indexes ? "indexes, " : "") + "constraints and default of " + action.part);
-  context.note("a prepared SELECT * on " + describe(action.object) +
-               " fails after each stage, until it is prepared again");
+  if (!facts_of(context.options.orm).survives_new_result_type) {
+    context.note("a prepared SELECT * on " + describe(action.object) +
+                 " fails after each stage, until it is prepared again");
+  }
   return pieces;
 }
 

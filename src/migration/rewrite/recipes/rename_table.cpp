@@ -5,11 +5,26 @@
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/reversal.h"
 #include "migration/rules/messages.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration::recipes {
 namespace {
 
+// A library that reads the catalog finds no index on a view.
+std::unexpected<Error> ask_about_cached_view(const Context& context, const Action& rename) {
+  return ask_about_bridge(
+      context,
+      fmt::format(
+          "renames {} to {}, so one release must use a view. A model with self.table_name = \"{}\" needs no rename",
+          describe(rename.object), new_name_of(rename), rename.object.name),
+      "On a view, Active Record cannot use unique_by, or load records with group(:id). TRUNCATE, COPY, MERGE, xmin and "
+      "ON CONFLICT ON CONSTRAINT can fail too. Which release uses none of these on this table?",
+      {stage_fix("if old code uses none, give old code the view", Stage::kPreDeploy),
+       stage_fix("if new code uses none, give new code the view", Stage::kPostDeploy)});
+}
+
 std::unexpected<Error> ask_about_view(const Context& context, const Action& rename) {
+  if (facts_of(context.options.orm).reads_catalog) return ask_about_cached_view(context, rename);
   return ask_about_bridge(
       context, "renames " + describe(rename.object) + " to " + new_name_of(rename) + ", so one release must use a view",
       "Which release uses none of: GROUP BY the primary key while selecting other columns, ON "
@@ -71,9 +86,21 @@ std::string same_defaults(const std::string& view, const std::string& table) {
                      as_sql_text(view), as_sql_text(table));
 }
 
+// Rails renames a table's sequence with ALTER TABLE, and looks its name up. Released versions gave it a view.
+bool renames_looked_up_sequence(const Context& context, const Action& rename) {
+  const auto has_view = [&](const std::string& name) {
+    return context.options.existing_steps.contains(
+        "DROP VIEW " + context.name_of_table({ObjectKind::kView, rename.object.schema, name}));
+  };
+  return facts_of(context.options.orm).reads_catalog &&
+         context.schema.kind_of(rename.object) == ObjectKind::kSequence && rename.object.name.ends_with("_seq") &&
+         !has_view(rename.object.name) && !has_view(new_name_of(rename));
+}
+
 Replacement rename_table(const Context& context, const Action& action, const ClassifiedAction& classified) {
   if (is_pre(classified)) return std::nullopt;
   SYZYGY_TRY(check_rename_is_statement(context));
+  if (renames_looked_up_sequence(context, action)) return Pieces{principal_piece(Stage::kPostDeploy)};
   const bool name_reused = context.any_later(action.object, [](const Action& later) { return later.is<op::Create>(); });
   const bool retyped = context.any_later({action.object.kind, action.object.schema, new_name_of(action)},
                                          [](const Action& later) { return later.is<op::AlterColumnType>(); });

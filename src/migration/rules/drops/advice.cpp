@@ -10,6 +10,7 @@
 #include "migration/rules/table_move.h"
 #include "migration/rules/text_to_enum.h"
 #include "migration/schema/types.h"
+#include "migration/source/orm_facts.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
 
@@ -271,7 +272,7 @@ void advise(Dialect dialect, const std::vector<Migration>& migrations, const His
 }
 
 std::string way_to_retype(const DroppedColumn& dropped, const Holder& successor, Orm orm) {
-  if (orm == Orm::kPrisma &&
+  if (facts_of(orm).casts_to_enum &&
       is_text_to_enum(dropped.schema, dropped.type.value_or(""), successor.addition->get<op::AddColumn>().type))
     return kEnumUnderNewName;
   if (const std::string sql = retype_sql(dropped, successor); !sql.empty())

@@ -1,0 +1,33 @@
+// orm_facts.h - how each library behaves while the schema changes under it. The rules and `split` read these facts to
+// ask a project only what concerns it. Pure.
+//
+// A fact is true only if a test has shown it with the real library, in tests/frameworks or tests/e2e/capture.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "migration/source/orm.h"
+
+namespace syzygy::migration {
+
+// Whether a query fails on NULL in a column that the model requires.
+enum class RejectsNull : std::uint8_t { kNever, kInPrimitives, kAlways };
+
+struct OrmFacts {
+  std::string_view name = {};
+  bool reads_catalog = false;  // for its columns, defaults, keys and sequences, once in each process
+  RejectsNull rejects_null = RejectsNull::kNever;
+  bool rejects_unknown_enum_value = false;  // a query fails on a value that the model lacks
+  bool casts_to_enum = false;               // so a filter fails while the column is still text
+  bool survives_new_result_type = false;    // it keeps no prepared statements
+  bool accepts_newer_history = false;       // its migration command ignores recorded migrations that it lacks
+  std::string_view required_setting = {};   // a sentence for `init` to print
+
+  // `type` is spelled as in op::ColumnType.
+  [[nodiscard]] bool rejects_null_in(std::string_view type) const;
+};
+
+OrmFacts facts_of(Orm orm);
+
+}  // namespace syzygy::migration

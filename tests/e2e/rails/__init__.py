@@ -1,0 +1,1 @@
+"""Needs the section [rails] of packages.txt. ./dev check capture runs it."""
