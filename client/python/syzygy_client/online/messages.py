@@ -8,6 +8,11 @@ from typing import List, Sequence
 _FILE = r"(?:\./)?\d{4}_\w+\.sql"
 _PLACE = rf"{_FILE}(?::\d+)*"
 _EXCERPT_WIDTH = 100
+# Django cascades in Python, so on_delete=CASCADE does not give split the foreign key that it asks for.
+_MOVE_OVER_RELEASES = (
+    "to keep every write, take three releases: write both places, and copy the rows in a post-deploy migration; "
+    "then read the new place; then remove the old field"
+)
 
 
 def reworded(text: str, sql: str, command: Sequence[str] = ()) -> str:
@@ -15,6 +20,7 @@ def reworded(text: str, sql: str, command: Sequence[str] = ()) -> str:
     text = re.sub(r"(?m)^ +\d* \| .*\n?", "", text.strip())
     text = re.sub(rf"syzygy split {_FILE}(.*)", lambda fix: shlex.join([*command, *_new_flags(shlex.split(fix[1]))]), text)
     text = re.sub(r"(?m)^(  (?:fix|or): .*: )-- syzygy:stage (\w+)$", r'\1stage = "\2"', text)
+    text = re.sub(r"(?m)^(  (?:fix|or): ).*for split to keep both current.*: ON DELETE CASCADE$", rf"\1{_MOVE_OVER_RELEASES}", text)
     text = re.sub(rf"(?m)({_FILE}:(\d+)\S* )(.*)", lambda one: one[1] + _with_statements(one[3], int(one[2]), sql), text)
     return re.sub(rf"(?m)^syzygy: | \({_PLACE}\)|{_PLACE}:? (?:error: )?", "", text).strip()
 
