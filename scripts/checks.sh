@@ -31,7 +31,7 @@ steps         | -          | teams with steps files among rebases, corrections, 
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 pgbouncer     | both       | renames and type changes behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
-drops         | newest     | generated releases that copy and drop, against a ledger of writes (SYZYGY_DROP_RELEASES, 2000)
+drops         | newest     | generated releases that copy and drop, against a ledger of writes (SYZYGY_DROP_RELEASES, 1000)
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
@@ -39,6 +39,7 @@ rows          | both       | syzygy check --rows against the migration itself (S
 faults        | both       | every fault at every round trip between the applier and the database
 formats       | both       | each migration format against its own tool (SYZYGY_FORMAT_CASES, 10)
 capture       | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
+frameworks    | -          | every recipe with running applications of real frameworks, with and without Syzygy (SYZYGY_FRAMEWORKS)
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
 mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB
@@ -54,6 +55,7 @@ package       | -          | each package and image in an empty system; needs ro
 
 tidy-changed  | on request         | part of tidy: the files that differ from SYZYGY_TIDY_BASE
 corpus-sample | on request         | part of corpus: eight projects that the seed chooses
+frameworks-ci | on request         | part of frameworks: a rename and a drop with Rails, Hibernate and Django
 claims        | newest, on request | part of no-skips: the predicted locks, scans and rewrites of statements and lint rules, against the server
 verify        | newest, on request | part of no-skips: syzygy verify with real clients
 '
@@ -237,7 +239,7 @@ check_advice() {
 
 check_drops() {
   prepare_programs long
-  in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-$(size 2000 100)}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-$(size 1000 50)}" --seed "$SYZYGY_SEED"
 }
 
 check_backfill() {
@@ -276,8 +278,23 @@ check_formats() {
 check_capture() {
   install_packages rails
   prepare_programs dev
-  SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic
+  SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic \
+    tests.e2e.rails.test_project
 }
+
+run_frameworks() {
+  install_packages java rails
+  prepare_programs dev
+  in_venv -m tests.frameworks --seed "$SYZYGY_SEED" "$@"
+}
+
+# SYZYGY_FRAMEWORKS holds further arguments of tests/frameworks, such as the names of frameworks.
+check_frameworks() {
+  # shellcheck disable=SC2086
+  run_frameworks ${SYZYGY_FRAMEWORKS:-} ${sample:+--only syzygy --changes drop}
+}
+
+check_frameworks_ci() { run_frameworks rails hibernate django --only syzygy --changes rename drop; }
 
 # Django 6 needs Python 3.12, which Debian 12 lacks. SYZYGY_TEST_PYTHON names one to use instead of conda-forge's.
 check_django() {

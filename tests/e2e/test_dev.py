@@ -365,7 +365,7 @@ class CiScriptTest(MiniatureProject):
 
     def test_it_runs_the_tests_and_then_the_linters(self) -> None:
         self.execute(".ci/run", FAIL="")
-        self.assertEqual(self.events(), ["test --all", "check format scripts consumer tidy-changed"])
+        self.assertEqual(self.events(), ["test --all", "check format scripts consumer frameworks-ci tidy-changed"])
 
     def test_a_failure_ends_the_run(self) -> None:
         self.execute(".ci/run", status=1, FAIL="test --all")

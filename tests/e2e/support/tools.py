@@ -50,10 +50,13 @@ _PRISMA = (
     "@prisma/adapter-pg@7.10.1",
     "@prisma/driver-adapter-utils@7.10.1",
 )
+_PRISMA_CLIENT = ("prisma@7.10.1", "@prisma/client@7.10.1", *_PRISMA)
+_DRIZZLE_KIT = ("drizzle-kit@0.31.11", *_DRIZZLE)
 _SUPABASE = ("supabase@3.5.0",)
 _ATLAS = ("atlasgo=1.1.0",)
 _MAVEN_COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies"
 _FLYWAY = ("org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.7")
+_HIBERNATE = ("org.hibernate.orm:hibernate-core:7.2.25.Final", "com.zaxxer:HikariCP:7.0.2", *_FLYWAY)
 _HELM = GoProgram("helm.sh/helm/v4/cmd/helm@v4.2.4")
 _PGROLL = GoProgram("github.com/xataio/pgroll@v0.16.2", cgo=True, optimized=True)
 _ALEMBIC = ("alembic==1.20.1", "SQLAlchemy[asyncio]==2.1.10", "psycopg[binary]==3.3.11", "asyncpg==0.32.0")
@@ -89,6 +92,16 @@ def prisma() -> str:
     return str(_npm_packages("prisma", _PRISMA))
 
 
+def prisma_client() -> str:
+    """A node_modules directory that also contains Prisma's client, and the CLI that generates it."""
+    return str(_npm_packages("prisma-client", _PRISMA_CLIENT))
+
+
+def drizzle_kit() -> str:
+    """A node_modules directory that contains drizzle-orm and drizzle-kit."""
+    return str(_npm_packages("drizzle-kit", _DRIZZLE_KIT))
+
+
 def supabase() -> str:
     """The path of Supabase's CLI."""
     return str(min(_npm_packages("supabase", _SUPABASE).glob("@supabase/cli-*/bin/supabase")))
@@ -101,16 +114,12 @@ def atlas() -> str:
 
 def flyway() -> list[str]:
     """A java command with Flyway on its class path. Needs the system's Maven and JDK."""
+    return ["java", "-XX:TieredStopAtLevel=1", "--class-path", _maven_packages("flyway", _FLYWAY)]
 
-    def install(directory: Path) -> None:
-        dependency = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
-        (directory / "pom.xml").write_text(
-            "<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>test</artifactId><version>1</version>"
-            f"<dependencies>{''.join(dependency.format(*pin.split(':')) for pin in _FLYWAY)}</dependencies></project>"
-        )
-        _run(["mvn", "--quiet", "--file", directory, _MAVEN_COPY, "-DoutputDirectory=jars"], {})
 
-    return ["java", "-XX:TieredStopAtLevel=1", "--class-path", f"{_cached('flyway', _FLYWAY, install)}/jars/*"]
+def hibernate() -> str:
+    """A class path with Hibernate, HikariCP, Flyway and Jackson. Needs the system's Maven and JDK."""
+    return _maven_packages("hibernate", _HIBERNATE)
 
 
 def helm() -> str:
@@ -213,6 +222,18 @@ def _npm_packages(name: str, packages: tuple[str, ...]) -> Path:
         _run([npm, "install", "--silent", "--ignore-scripts", "--prefix", directory, *packages], _toolchain_environment())
 
     return _cached(name, packages, install) / "node_modules"
+
+
+def _maven_packages(name: str, pins: tuple[str, ...]) -> str:
+    def install(directory: Path) -> None:
+        dependency = "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>"
+        (directory / "pom.xml").write_text(
+            "<project><modelVersion>4.0.0</modelVersion><groupId>test</groupId><artifactId>test</artifactId><version>1</version>"
+            f"<dependencies>{''.join(dependency.format(*pin.split(':')) for pin in pins)}</dependencies></project>"
+        )
+        _run(["mvn", "--quiet", "--file", directory, _MAVEN_COPY, "-DoutputDirectory=jars"], {})
+
+    return f"{_cached(name, pins, install)}/jars/*"
 
 
 def _conda_install(packages: tuple[str, ...], directory: Path) -> None:

@@ -1,0 +1,44 @@
+"""Serves the requests that tests/frameworks/README.md describes."""
+
+import json
+import sys
+from typing import Any
+
+import django
+from django.apps import apps
+from django.core.wsgi import get_wsgi_application
+from django.db import transaction
+
+
+def perform(step: dict[str, Any], row_id: int | None) -> Any:
+    model = apps.get_model("shop", step["model"])
+    attributes = {field.column: field.attname for field in model._meta.fields}
+    key = {attributes[step["key"]]: row_id}
+    rows = model.objects.filter(**key)
+    if step["action"] == "read":
+        row = rows.first()
+        return row and {column: getattr(row, name) for column, name in attributes.items()}
+    if step["action"] == "delete":
+        return rows.get().delete()
+    row = (step["action"] == "update" and rows.select_for_update().first()) or model(**key)
+    for column, value in step["values"].items():
+        setattr(row, attributes[column], value)
+    row.save()
+    return row.pk
+
+
+def serve(steps: list[dict[str, Any]]) -> dict[str, Any]:
+    results: list[Any] = []
+    try:
+        with transaction.atomic():
+            for step in steps:
+                results.append(perform(step, step["id"] or next(iter(results), None)))
+    except Exception as error:
+        return {"error": repr(error)}
+    return {"results": results}
+
+
+get_wsgi_application()
+print(json.dumps({"version": f"Django {django.__version__}"}), flush=True)
+for line in sys.stdin:
+    print(json.dumps(serve(json.loads(line)), default=str), flush=True)

@@ -1,0 +1,4 @@
+development:
+  adapter: postgresql
+production:
+  adapter: postgresql

@@ -1,0 +1,255 @@
+"""The first schema, and the changes in the order in which they ship. Each has its own columns, so any selection of them can run."""
+
+from dataclasses import replace
+
+from .release import Change, Detour, Migration, Release
+from .schema import (
+    AddCheck,
+    AddColumn,
+    AddForeignKey,
+    AddIndex,
+    AddLabel,
+    Column,
+    CreateTable,
+    DropColumn,
+    EditModel,
+    Program,
+    RenameColumn,
+    RenameTable,
+    SetDefault,
+    SetNotNull,
+    Sql,
+    Table,
+    Widen,
+    WidenKey,
+)
+from .traffic import PERMANENT_IDS
+
+_ROLES = ("member", "admin")
+_NOTES = ("gift", "fragile", "urgent", "bulky")
+_USERS = (
+    Column("name", "text", default="anonymous"),
+    Column("email", "text"),
+    Column("fax", "text"),
+    Column("karma", "integer"),
+    Column("visits", "integer", null=True),
+    Column("logins", "integer", null=True),
+    Column("tier", "text", default="basic", choices=("basic", "plus", "gold")),
+    Column("role", "enum", labels=_ROLES),
+)
+_ORDERS = (
+    Column("user_id", "bigint", choices=PERMANENT_IDS),
+    Column("buyer_id", "bigint", null=True, choices=PERMANENT_IDS),
+    Column("note", "text", null=True, choices=_NOTES),
+    Column("price", "numeric", null=True),
+    Column("quantity", "integer"),
+    Column("cents", "integer", null=True),
+    Column("points", "integer", null=True),
+)
+_TICKETS = (
+    Column("subject", "text"),
+    Column("queue", "text", null=True, choices=("sales",)),
+    Column("channel", "enum", labels=("mail", "telex")),
+)
+FIRST_RELEASE = Release(
+    [
+        Migration(
+            CreateTable(Table("users", "User", "user", _USERS)),
+            CreateTable(Table("orders", "Order", "order", _ORDERS)),
+            CreateTable(Table("tickets", "Ticket", "ticket", _TICKETS, id_type="integer")),
+        )
+    ]
+)
+
+
+def _add_required() -> Change:
+    migration = Migration(AddColumn("users", Column("plan", "text")))
+    release = Release([migration], answers=["--default \"plan='free'\""], existing={"plan": "free"}, omitted={"plan": {"free"}})
+    return Change("add-required", "Add a required column", "user", [release])
+
+
+def _compute() -> Change:
+    migration = Migration(
+        AddColumn("users", Column("handle", "text", null=True, holds="email", encode=str.upper)),
+        Sql("UPDATE users SET handle = upper(email)"),
+        SetNotNull("users", "handle"),
+    )
+    return Change("compute", "Compute it from other columns", "user", [Release([migration], answers=["--fill follow"])])
+
+
+def _constant_fill() -> Change:
+    migration = Migration(AddColumn("users", Column("notified", "boolean", null=True)), Sql("UPDATE users SET notified = false"))
+    release = Release([migration], existing={"notified": False}, omitted={"notified": {False, None}})
+    return Change("constant-fill", "Fill a new column with a constant", "user", [release])
+
+
+def _require() -> Change:
+    migration = Migration(Sql("UPDATE orders SET cents = 0 WHERE cents IS NULL"), SetNotNull("orders", "cents"))
+    release = Release([migration], replaced={"cents": (None, 0)})
+    no_nulls = Release(code=[EditModel("orders", "cents", {"choices": tuple(range(1, 100))})])
+    detour = Detour("Two releases", "null-in-required-column", [no_nulls, replace(release, answers=["ignore null-in-required-column"])])
+    return Change("require", "Require an existing column", "order", [release], detour)
+
+
+def _default() -> Change:
+    release = Release([Migration(SetDefault("users", "tier", "plus"))], omitted={"tier": {"basic", "plus"}})
+    return Change("default", "Change a default", "user", [release])
+
+
+def _enum_value() -> Change:
+    migration = Migration(AddLabel("users", "role", "guest"))
+    knows_it = Release([migration], [EditModel("users", "role", {"choices": _ROLES})], ["ignore new-enum-value"])
+    writes_it = Release(code=[EditModel("users", "role", {"choices": ()})])
+    detour = Detour("Two releases", "new-enum-value", [knows_it, writes_it])
+    return Change("enum-value", "Add an enum value", "user", [Release([migration])], detour)
+
+
+def _rename() -> Change:
+    release = Release([Migration(RenameColumn("users", "name", "full_name"))])
+    return Change("rename", "Rename a column", "user", [release], rolls_back=True)
+
+
+def _drop() -> Change:
+    release = Release([Migration(DropColumn("users", "karma"))], answers=["--default karma=0"])
+    return Change("drop", "Drop a column", "user", [release], rolls_back=True)
+
+
+def _three_releases(migrations: list[Migration], old: list[tuple[str, str]], new: list[tuple[str, str]]) -> list[Release]:
+    """Writes both places, then reads the new columns, and then drops the old ones."""
+
+    def reads(columns: list[tuple[str, str]], is_read: bool) -> list[EditModel]:
+        return [EditModel(*column, {"is_read": is_read}) for column in columns]
+
+    return [
+        Release(migrations, reads(new, False)),
+        Release(code=reads(old, False) + reads(new, True)),
+        Release([Migration(*(DropColumn(*column) for column in old))], answers=["--default \"fax=''\""]),
+    ]
+
+
+def _move() -> Change:
+    columns = (Column("user_id", "bigint", references="users"), Column("number", "text", holds="fax"))
+    create = CreateTable(Table("faxes", "Fax", "user", columns, key="user_id", unique=("user_id",)))
+    copy = "INSERT INTO faxes (user_id, number) SELECT id, fax FROM users"
+    release = Release([Migration(create, Sql(copy), DropColumn("users", "fax"))], answers=["--default \"fax=''\""])
+    late_copy = Migration(Sql(f"{copy} FOR SHARE ON CONFLICT (user_id) DO UPDATE SET number = excluded.number"), marker="stage post_deploy")
+    slowly = _three_releases([Migration(create), late_copy], [("users", "fax")], [("faxes", "number")])
+    return Change("move", "Move a column to another table", "user", [release], Detour("Three releases", "three releases", slowly))
+
+
+def _slow_move() -> Change:
+    details = Column("details", "jsonb", null=True, holds="note", encode=lambda note: {"note": note}, choices=_NOTES)
+    link = (Column("order_id", "bigint", references="orders"), Column("user_id", "bigint", holds="buyer_id", choices=PERMANENT_IDS))
+    buyers = Table("buyers", "Buyer", "order", link, key="order_id", unique=("order_id", "user_id"))
+    to_json = "UPDATE orders SET details = jsonb_build_object('note', note) WHERE details->>'note' IS DISTINCT FROM note"
+    migrations = [
+        Migration(AddColumn("orders", details), CreateTable(buyers)),
+        Migration(Sql(to_json), marker="backfill"),
+        Migration(
+            Sql("DELETE FROM buyers USING orders WHERE orders.id = order_id AND orders.buyer_id IS DISTINCT FROM buyers.user_id"),
+            Sql("INSERT INTO buyers (order_id, user_id) SELECT id, buyer_id FROM orders FOR SHARE ON CONFLICT DO NOTHING"),
+            marker="stage post_deploy",
+        ),
+    ]
+    releases = _three_releases(migrations, [("orders", "note"), ("orders", "buyer_id")], [("orders", "details"), ("buyers", "user_id")])
+    return Change("slow-move", "Move a value over several releases", "order", releases)
+
+
+def _widening(name: str, title: str, entity: str, operation: Widen | WidenKey) -> Change:
+    generated, edited = (
+        Release([Migration(operation, by_hand=by_hand)], answers=["ignore prepared-result-type"]) for by_hand in (False, True)
+    )
+    return Change(name, title, entity, [generated], Detour("Edited SQL", r"ALTER COLUMN \S+ TYPE|TYPE bigint", [edited]))
+
+
+def _new_name() -> Change:
+    migration = Migration(
+        AddColumn("users", Column("login_count", "bigint", null=True, holds="logins")),
+        Sql("UPDATE users SET login_count = logins"),
+        DropColumn("users", "logins"),
+    )
+    return Change("new-name", "Change a type under a new name", "user", [Release([migration])])
+
+
+def _meaning() -> Change:
+    migration = Migration(
+        AddColumn("orders", Column("total", "bigint", null=True, holds="price", encode=lambda price: price * 100)),
+        Sql("UPDATE orders SET total = price * 100"),
+        DropColumn("orders", "price"),
+    )
+    release = Release([migration], answers=['--reverse "price = round(total / 100.0, 2)"'])
+    return Change("meaning", "Change what the values mean", "order", [release], rolls_back=True)
+
+
+def _constraints() -> Change:
+    migration = Migration(AddIndex("orders", "quantity"), AddCheck("orders", "quantity"), AddForeignKey("orders", "user_id", "users"))
+    return Change("constraints", "Add an index or a constraint", "order", [Release([migration])])
+
+
+def _backfill() -> Change:
+    migration = Migration(Sql("UPDATE orders SET points = 0 WHERE points IS NULL"), marker="backfill")
+    release = Release([migration], [EditModel("orders", "points", {"choices": tuple(range(1, 100))})], replaced={"points": (None, 0)})
+    return Change("backfill", "Backfill rows", "order", [release])
+
+
+def _hstore() -> Change:
+    column = Column("tags", "hstore", null=True, encode=lambda value: {"size": str(value)})
+    release = Release([Migration(Program('enable_extension "hstore"'), AddColumn("tickets", column))])
+    return Change("hstore", "Add an hstore column", "ticket", [release], only="rails")
+
+
+def _ruby_data() -> Change:
+    """The program reads a column that its own release no longer has."""
+    program = Program(
+        "Ticket.reset_column_information\nTicket.find_each { |one| one.update_columns(team: one.attributes['queue']&.upcase) }"
+    )
+    release = Release(
+        [
+            Migration(AddColumn("tickets", Column("team", "text", null=True))),
+            Migration(program, marker="stage pre_deploy"),
+            Migration(DropColumn("tickets", "queue")),
+        ],
+        answers=["ignore copy-loses-writes", "ignore dropped-data"],
+        existing={"team": "SALES"},
+        omitted={"team": {"SALES", None}},
+    )
+    return Change("ruby-data", "Migrate data in Ruby", "ticket", [release], only="rails")
+
+
+def _retire_choice() -> Change:
+    """A migration that changes only Django's state follows a post-deploy one."""
+    program = Program('apps.get_model("shop", "Ticket").objects.filter(channel="telex").update(channel="mail")')
+    migrations = [Migration(program, marker="stage post_deploy"), Migration(EditModel("tickets", "channel", {"labels": ("mail",)}))]
+    return Change(
+        "retire-choice", "Retire a choice", "ticket", [Release(migrations, replaced={"channel": ("telex", "mail")})], only="django"
+    )
+
+
+def _rename_table() -> Change:
+    release = Release([Migration(RenameTable("tickets", "issues", "Issue"))], answers=["--bridge-renames --stage pre_deploy"])
+    detour = Detour("Model only", "db_table", [Release([Migration(RenameTable("tickets", "tickets", "Issue"))])])
+    return Change("rename-table", "Rename a table", "ticket", [release], detour)
+
+
+CHANGES = (
+    _compute(),
+    _constant_fill(),
+    _require(),
+    _default(),
+    _enum_value(),
+    _rename(),
+    _drop(),
+    _move(),
+    _slow_move(),
+    _widening("type", "Change a type", "user", Widen("users", "visits")),
+    _widening("key", "Take a key to bigint", "ticket", WidenKey("tickets")),
+    _new_name(),
+    _meaning(),
+    _constraints(),
+    _backfill(),
+    _hstore(),
+    _ruby_data(),
+    _retire_choice(),
+    _rename_table(),
+    _add_required(),  # last, because the control stops at it and would have to start again
+)

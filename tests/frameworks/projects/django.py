@@ -1,0 +1,149 @@
+"""Django: makemigrations writes what it can, and syzygy_client takes the place of the syzygy commands."""
+
+import compileall
+import os
+import re
+import shlex
+from pathlib import Path
+
+from tests.e2e.django.fork_server import PRELOADED
+from tests.e2e.support.daemon import Daemon
+
+from .. import schema as s
+from ..preload import preloaded
+from ..questions import Refused, subject_of
+from ..release import Migration, Release
+from ..terminal import converse
+from .project import Project
+
+_CLIENT = os.environ.get("SYZYGY_TEST_CLIENT") or str(Path(__file__).parents[3] / "client" / "python")
+_MANAGE = "python -m django"
+_LIBRARIES = (*PRELOADED, "django.core.management.commands.makemigrations", "django.core.wsgi")
+_FIELDS = {
+    "text": "CharField(max_length=100, ",
+    "enum": "CharField(max_length=20, ",
+    "integer": "IntegerField(",
+    "bigint": "BigIntegerField(",
+    "numeric": "DecimalField(max_digits=12, decimal_places=2, ",
+    "boolean": "BooleanField(",
+    "jsonb": "JSONField(",
+}
+
+
+class Django(Project):
+    name = "django"
+    title = "Django"
+    migrate = f"{_MANAGE} migrate --settings settings"
+    pre_deploy = f"{_MANAGE} migrate --pre-deploy"
+    deployed = f"{_MANAGE} migrate --deployed"
+    wrapper = ()
+
+    def install(self, root: Path) -> dict[str, str]:
+        compileall.compile_dir(f"{_CLIENT}/syzygy_client", quiet=2)
+        return {
+            "PYTHONPATH": _CLIENT,
+            "DJANGO_SETTINGS_MODULE": "settings",
+            "PATH": str(preloaded("python", *_LIBRARIES, PYTHONPATH=_CLIENT)),
+        }
+
+    def server(self) -> list[str]:
+        return ["python", "server.py"]
+
+    def adopt(self, daemon: Daemon) -> None:
+        self.checkout = self.checkout.with_variables(DJANGO_SETTINGS_MODULE="settings_with_syzygy", DAEMON_URL=daemon.url)
+
+    def write(self, release: Release, schema: s.Schema) -> None:
+        self._answers = release.answers
+        self._given: list[str] = []
+        self._to_split: list[str] = []
+        super().write(release, schema)
+
+    def write_models(self, schema: s.Schema) -> None:
+        self.checkout.write(
+            "shop/models.py", "\n\n".join(["from django.db import models", *(_model(one, schema) for one in schema.values())])
+        )
+
+    def write_migration(self, migration: Migration, schema: s.Schema) -> None:
+        name = f"change{self.number}"
+        if not migration.by_hand:
+            self._generate(name)
+            return
+        self.checkout.must(f"{_MANAGE} makemigrations shop --empty --name {name}")
+        path = min(self.checkout.root.glob(f"shop/migrations/*_{name}.py"))  # a merge may follow it
+        head = path.read_text().partition("    operations = ")[0].replace("import migrations", "import migrations, models")
+        stage = '    stage = "post_deploy"\n' if migration.marker else ""
+        operations = "".join(f"        migrations.{_operation(one, schema)},\n" for one in migration.operations)
+        path.write_text(f"{head}{stage}    operations = [\n{operations}    ]\n")
+        if not migration.marker:
+            self._to_split.append(path.stem)
+
+    def prepare(self, release: Release) -> list[str]:
+        for name in self._to_split:
+            self._split(name)
+        code, output = self.checkout.run(f"{_MANAGE} check; {_MANAGE} syzygylint --since main")
+        if code != 0:
+            raise Refused(output)
+        return self._given
+
+    def _generate(self, name: str) -> None:
+        replies = {r"\[y/N\] $": "y\n", r"Rename the column\s+Select an option: $": "2\n", r"Select an option: $": "1\n"}
+        for answer in self._answers:
+            if subject_of(answer) == "--default":
+                replies[r">>> $"] = shlex.split(answer)[1].partition("=")[2] + "\n"
+        output = converse(self.checkout, f"{_MANAGE} makemigrations shop --name {name}", replies)
+        if re.search("Select an option", output):
+            self._given.append("makemigrations")
+
+    def _split(self, name: str) -> None:
+        command = f"{_MANAGE} syzygysplit shop.{name}"
+        while (outcome := self.checkout.run(command)).code != 0:
+            answer = next((one for one in self._answers if subject_of(one) in outcome.output and subject_of(one) not in self._given), None)
+            if not answer:
+                raise Refused(outcome.output)
+            self._given.append(subject_of(answer))
+            command += f" {answer}" if subject_of(answer) in ("--reverse", "--stage") else f" --flag={answer.replace(' ', '=', 1)}"
+
+
+def _model(table: s.Table, schema: s.Schema) -> str:
+    fields = "".join(f"    {name} = {field}\n" for name, field in _fields(table, schema).items())
+    options = "".join(f"        {name} = {value}\n" for name, value in _options(table).items())
+    return f"class {table.model}(models.Model):\n{fields}\n    class Meta:\n{options}"
+
+
+def _fields(table: s.Table, schema: s.Schema) -> dict[str, str]:
+    key = f"models.{'Big' if table.id_type == 'bigint' else ''}AutoField(primary_key=True)"
+    return {"id": key, **{column.name: _field(column, schema) for column in table.columns}}
+
+
+def _options(table: s.Table) -> dict[str, str]:
+    indexes = [f"models.Index(fields=['{one}'], name='{table.name}_{one}')" for one in table.indexed]
+    constraints = [f"models.CheckConstraint(condition=models.Q({one}__gte=0), name='{one}_check')" for one in table.non_negative]
+    if table.unique:
+        constraints.append(f"models.UniqueConstraint(fields={table.unique}, name='{table.name}_key')")
+    return {"db_table": repr(table.name), "indexes": f"[{', '.join(indexes)}]", "constraints": f"[{', '.join(constraints)}]"}
+
+
+def _field(column: s.Column, schema: s.Schema) -> str:
+    if column.references:
+        return f"models.ForeignKey('shop.{schema[column.references].model}', models.CASCADE, related_name='+', db_column='{column.name}')"
+    options = {"null": column.null, "default": column.default, "choices": [(label, label) for label in column.labels]}
+    return f"models.{_FIELDS[column.type]}{', '.join(f'{name}={value!r}' for name, value in options.items() if value)})"
+
+
+def _operation(operation: s.Operation, schema: s.Schema) -> str:
+    match operation:
+        case s.CreateTable(table):
+            fields = ", ".join(f"('{name}', {field})" for name, field in _fields(table, schema).items())
+            options = ", ".join(f"'{name}': {value}" for name, value in _options(table).items())
+            return f"CreateModel('{table.model}', [{fields}], {{{options}}})"
+        case s.AddColumn(table, column):
+            return f"AddField('{schema[table].model}', '{column.name}', {_field(column, schema)})"
+        case s.SetNotNull(table, column):
+            return f"AlterField('{schema[table].model}', '{column}', {_field(schema[table].column(column), schema)})"
+        case s.DropColumn(table, column):
+            return f"RemoveField('{schema[table].model}', '{column}')"
+        case s.Sql(text):
+            return f"RunSQL({text!r}, migrations.RunSQL.noop)"
+        case s.Program(text):
+            return f"RunPython(lambda apps, schema_editor: {text}, migrations.RunPython.noop)"
+    raise ValueError(f"makemigrations writes {operation}")

@@ -1,0 +1,99 @@
+"""Rails: models without a list of columns, and migrations in its own language. The author works in development."""
+
+import shutil
+import textwrap
+from pathlib import Path
+
+from tests.e2e.support.rails import rails_environment
+
+from .. import schema as s
+from ..checkout import Checkout
+from ..preload import preloaded
+from ..release import Migration
+from .project import CapturedProject
+
+_LIBRARIES = str(Path(__file__).parents[1] / "preload" / "rails.rb")
+_TYPES = {"text": "string", "numeric": "decimal"}
+
+
+class Rails(CapturedProject):
+    name = "rails"
+    title = "Rails"
+    migrate = "bin/rails db:migrate"
+    history_tables = "schema_migrations"
+
+    def install(self, root: Path) -> dict[str, str]:
+        variables = rails_environment()
+        return {**variables, "PATH": str(preloaded("ruby", _LIBRARIES, **variables))}
+
+    def server(self) -> list[str]:
+        return ["ruby", "server.rb"]
+
+    def build(self, directory: Path) -> Checkout:
+        return super().build(directory).with_variables(RAILS_ENV="production", SECRET_KEY_BASE_DUMMY="1")
+
+    def write_models(self, schema: s.Schema) -> None:
+        shutil.rmtree(self.checkout.root / "app/models", ignore_errors=True)
+        for table in schema.values():
+            body = [f"  validates :{one.name}, presence: true\n" for one in table.columns if one.default]
+            body += [f"  enum :{one.name}, {list(one.labels)}.index_by(&:itself)\n" for one in table.enums]
+            self.checkout.write(f"app/models/{table.model.lower()}.rb", f"class {table.model} < ActiveRecord::Base\n{''.join(body)}end")
+
+    def write_migration(self, migration: Migration, schema: s.Schema) -> None:
+        body = textwrap.indent("\n".join(map(_statement, migration.operations)), "    ")
+        text = f"class Change{self.number} < ActiveRecord::Migration[7.2]\n  def up\n{body}\n  end\nend"
+        self.checkout.write(f"db/migrate/2025010100{self.number:02}00_change{self.number}.rb", text)
+
+
+def _statement(operation: s.Operation) -> str:
+    match operation:
+        case s.CreateTable(table):
+            return _create_table(table)
+        case s.RenameTable(table, name):
+            return f"rename_table :{table}, :{name}"
+        case s.WidenKey(table):
+            return f"change_column :{table}, :id, :bigint"
+        case s.AddColumn(table, column):
+            return f"add_column :{table}, {_definition(column)}"
+        case s.DropColumn(table, column):
+            return f"remove_column :{table}, :{column}"
+        case s.RenameColumn(table, column, name):
+            return f"rename_column :{table}, :{column}, :{name}"
+        case s.SetNotNull(table, column):
+            return f"change_column_null :{table}, :{column}, false"
+        case s.SetDefault(table, column, value):
+            return f"change_column_default :{table}, :{column}, '{value}'"
+        case s.Widen(table, column):
+            return f"change_column :{table}, :{column}, :bigint"
+        case s.AddLabel(_, column, label):
+            return f"add_enum_value :{column}, '{label}'"
+        case s.AddIndex(table, column):
+            return f"add_index :{table}, :{column}"
+        case s.AddCheck(table, column):
+            return f"add_check_constraint :{table}, '{column} >= 0'"
+        case s.AddForeignKey(table, _, parent):
+            return f"add_foreign_key :{table}, :{parent}, on_delete: :cascade"
+        case s.Sql(text):
+            return f'execute "{text}"'
+        case s.Program(text):
+            return text
+    raise ValueError(f"no Ruby for {operation}")
+
+
+def _create_table(table: s.Table) -> str:
+    lines = [f"create_enum :{one.name}, {list(one.labels)}" for one in table.enums]
+    lines.append(f"create_table :{table.name}{', id: :serial' if table.id_type == 'integer' else ''} do |t|")
+    lines += [f"  t.column {_definition(one)}" for one in table.columns]
+    lines += [f"  t.foreign_key :{one.references}, on_delete: :cascade" for one in table.columns if one.references]
+    if table.unique:
+        lines.append(f"  t.index {list(table.unique)}, unique: true")
+    return "\n".join([*lines, "end"])
+
+
+def _definition(column: s.Column) -> str:
+    return (
+        f":{column.name}, :{_TYPES.get(column.type, column.type)}"
+        + (f", enum_type: :{column.name}" if column.labels else "")
+        + ("" if column.null else ", null: false")
+        + (f", default: '{column.default}'" if column.default else "")
+    )

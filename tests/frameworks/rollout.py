@@ -1,0 +1,82 @@
+"""The two ways to deploy a release: Syzygy's pipeline in two regions, and the framework's own migration command."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from .checkout import Checkout
+from .instance import Instance
+from .projects.project import Project
+from .schema import Schema
+from .traffic import Traffic
+
+
+class Image(NamedTuple):
+    checkout: Checkout  # its directory is named after the release
+    schema: Schema
+
+    def in_region(self, region: str) -> Checkout:
+        return self.checkout.with_variables(SYZYGY_REGION=region, SYZYGY_RELEASE=self.checkout.root.name)
+
+
+class Rollout:
+    """Keeps one instance running in each region."""
+
+    def __init__(self, project: Project, traffic: Traffic) -> None:
+        self._project = project
+        self._traffic = traffic
+        self._running: dict[str, Instance] = {}
+
+    def start(self, first: Image) -> None:
+        raise NotImplementedError
+
+    def ship(self, old: Image, new: Image, rolls_back: bool) -> None:
+        raise NotImplementedError
+
+    def close(self) -> None:
+        while self._traffic.instances:
+            self._traffic.instances.pop().stop()
+
+    def _replace(self, region: str, image: Image, wrapper: tuple[str, ...] = ()) -> None:
+        previous = self._running.get(region)
+        self._running[region] = Instance([*wrapper, *self._project.server()], image.in_region(region), image.schema)
+        self._traffic.instances.append(self._running[region])
+        if previous:
+            self._traffic.round()
+            self._traffic.instances.remove(previous)
+            previous.stop()
+
+
+class Control(Rollout):
+    """The easiest case for the framework: one instance, which is replaced right after the migration."""
+
+    def start(self, first: Image) -> None:
+        self._replace("eu", first)
+
+    def ship(self, old: Image, new: Image, rolls_back: bool) -> None:
+        new.checkout.must(self._project.migrate, self._traffic.one_request)
+        self._traffic.round()
+        self._replace("eu", new)
+
+
+class Staged(Rollout):
+    def start(self, first: Image) -> None:
+        for region in ("eu", "us"):
+            first.in_region(region).must(self._project.pre_deploy)
+            self._deploy(region, first)
+
+    def ship(self, old: Image, new: Image, rolls_back: bool) -> None:
+        """Both releases start between the stages, and the new instances keep running into the next change."""
+        new.in_region("eu").must(self._project.pre_deploy, self._traffic.one_request)
+        self._traffic.round()
+        self._replace("us", old, self._project.wrapper)
+        self._deploy("eu", new)
+        if rolls_back:
+            for image in (old, new):  # these instances also load their libraries in the order in which production does
+                image.in_region("eu").must(self._project.pre_deploy)
+                self._deploy("eu", Image(image.checkout.with_variables(NO_PRELOAD="1"), image.schema))
+        new.in_region("us").must(self._project.pre_deploy)
+        self._deploy("us", new, self._traffic.one_request)
+
+    def _deploy(self, region: str, image: Image, meanwhile: Callable[[], None] = lambda: None) -> None:
+        self._replace(region, image, self._project.wrapper)
+        image.in_region(region).must(self._project.deployed, meanwhile)
