@@ -155,6 +155,13 @@ class LateChange(Branch):
         (project.root / SOURCE).write_text(self.block(project, "stage post_deploy") + SMALL + EVERY_ROW)
         self.ends(0, project.run("check", "--strict"))
 
+    def test_a_late_copy_before_a_drop_is_asked_about_once(self):
+        copy = "-- syzygy:backfill\nUPDATE users SET level = visits;\n"
+        project = self.branch(ADD, copy, "ALTER TABLE users DROP visits;")
+        (answer,) = [fix for fix in self.fixes(project, "check") if "syzygy:ignore" in fix]
+        (project.dir / "0003_change.sql").write_text(answer[answer.index("--") :] + "\n" + copy)
+        self.ends(0, project.run("check"))
+
     def test_advice_to_use_batches_keeps_the_stage_and_the_answer(self):
         for stage, before_deployment in (("pre_deploy", 30), ("post_deploy", 3)):
             with self.subTest(stage):

@@ -179,6 +179,8 @@ void add_drop_question(const DropQuestion& question, const VerdictOptions& optio
   std::erase_if(objections,
                 [&](const Objection& one) { return !one.comes_first() && (hides_refusals || !one.stops_migrate); });
   objections.insert(std::ranges::find_if_not(objections, &Objection::comes_first), std::move(objection));
+  // For an UPDATE that is the copy, one answer settles both questions.
+  std::erase_if(judged->others, [](const Objection& one) { return one.rule == kLateUpdate.id; });
 }
 
 // Sets Objection::statement from the place of each objection in the script.
