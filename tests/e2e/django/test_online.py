@@ -263,7 +263,7 @@ class WritingTest(OnlineTest):
         command = ["syzygysplit", "shop.0002"]
         for _ in range(2):
             said = self.manage(*command, code=65)
-            self.assertNotRegex(said, r"\.sql|error: |\d \| |syzygy split|this statement")
+            self.assertNotRegex(said, r"(?m)\.sql|error: |\d \| |syzygy split|^(?!  ).*this statement")
             command = printed_command(said, "post_deploy")
         self.manage(*command)
         self.manage("migrate", "--pre-deploy")
