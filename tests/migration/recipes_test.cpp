@@ -558,8 +558,7 @@ TEST(Recipes, RowsOfOldCodeGetAConstantFillFromATemporaryDefault) {
               AllOf(testing::Contains(pre_deploy("SET DEFAULT 1")), testing::Contains(post_deploy("DROP DEFAULT"))));
   EXPECT_THAT(files_of(table, fill + "SET DEFAULT 1"), Not(testing::Contains(HasSubstr("DROP DEFAULT"))));
   EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2"),
-              ElementsAre(pre_deploy("SET DEFAULT 1"), pre_deploy("WHILE"), pre_deploy("SET DEFAULT 2"),
-                          post_deploy("DROP TABLE")));
+              ElementsAre(pre_deploy("SET DEFAULT 2"), pre_deploy("WHILE"), post_deploy("DROP TABLE")));
   EXPECT_THAT(files_of(table, fill + "SET DEFAULT 2, ALTER b SET NOT NULL"), refusal("either release may insert"));
   const std::string with_default = "ALTER TABLE t ADD b int;ALTER TABLE t ALTER b SET DEFAULT 2;";
   for (const char* update : {"UPDATE t SET b = 1", "UPDATE t SET b = 2"}) {
