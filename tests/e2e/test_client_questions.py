@@ -1,5 +1,7 @@
 """Each library is asked only about the changes that make it fail, and a rename discards no value of a client that writes both names."""
 
+from pathlib import Path
+
 import psycopg
 
 from .support.project import ProjectTest
@@ -22,7 +24,7 @@ ASKED = {
     "UPDATE users SET age = 0 WHERE age IS NULL;\nALTER TABLE users ALTER age SET NOT NULL;": {"prisma", "hibernate"},
     "ALTER TABLE users ALTER city SET NOT NULL;": {"prisma"},
     "ALTER TABLE users ADD rank int;\nUPDATE users SET rank = 0;\nALTER TABLE users ALTER rank SET NOT NULL;": set(),
-    "ALTER TYPE mood ADD VALUE 'fine';": {"prisma", "hibernate", "alembic"},
+    "ALTER TYPE mood ADD VALUE 'fine';": {"prisma", "hibernate", "alembic", "rails"},
     "ALTER TABLE users ALTER name TYPE varchar(40);": CLIENTS - {"knex", "typeorm"},
 }
 
@@ -56,9 +58,12 @@ class Questions(ProjectTest):
     def test_any_other_client_is_told_of_the_null(self):
         self.ends(0, self.split("flyway", "ALTER TABLE users DROP COLUMN seats;"), "old code may read NULL", "--default seats=")
 
+    def test_a_serial_type_is_refused(self):
+        self.ends(65, self.split("flyway", "ALTER TABLE users ALTER COLUMN id SET DATA TYPE bigserial;"), "write TYPE bigint")
+
 
 class BothNames(ProjectTest):
-    def renamed(self, definition):
+    def renamed(self, definition, steps=""):
         types = "CREATE TYPE mood AS ENUM ('ok', 'bad', 'fine');\nCREATE DOMAIN amount AS int DEFAULT 7;\n"
         project = self.project(
             True,
@@ -66,7 +71,9 @@ class BothNames(ProjectTest):
             m0002_change="ALTER TABLE t RENAME COLUMN a TO b;",
         )
         (project.root / "syzygy.toml").write_text(SETTINGS)
-        self.ends(0, project.run("split", "migrations/0002_change.sql", DATABASE_URL=""))
+        if steps:
+            (project.dir / "0002_change.steps").write_text(steps)
+        self.ends(0, project.run("split", "migrations/0002_change.sql", "--bridge-renames", DATABASE_URL=""))
         self.ends(0, project.run("migrate", "--local", "--to", "0001"))
         self.ends(0, project.run("migrate", "--local", "--pre-deploy"))
         return project
@@ -98,6 +105,12 @@ class BothNames(ProjectTest):
                 self.stores(project, "DEFAULT", old, old)
                 self.stores(project, "NULL", new, new)
                 self.stores(project, old, "NULL", old)
+
+    def test_released_steps_stay(self):
+        released = (Path(__file__).parent / "fixtures/lenient_rename.steps").read_text()
+        project = self.renamed("int DEFAULT 1", released)
+        self.assertEqual((project.dir / "0002_change.steps").read_text(), released)
+        self.stores(project, "DEFAULT", "99", "99")
 
     def test_new_code_can_insert_under_any_later_default(self):
         project = self.renamed("int DEFAULT 1")

@@ -56,8 +56,8 @@ const Rule kNewEnumValue{
     .triggers = "ALTER TYPE ... ADD VALUE, or a column gets another enum type that has more values.",
     .why =
         "Once new code writes the value, old code reads it, also after a rollback. Prisma, SQLAlchemy and Hibernate "
-        "then fail the whole query, so syzygy check asks in their projects. In others it mentions the value in one "
-        "line.",
+        "then fail the whole query, and Rails reads nil, so syzygy check asks in their projects. In others it "
+        "mentions the value in one line.",
     .safe = "Release the value and the model first, and write it only in the next release.",
     .fires = {{.sql = "ALTER TYPE mood ADD VALUE 'fine'",
                .seen = "SELECT count(*) = 1 FROM pg_enum WHERE enumlabel = 'fine'"}},

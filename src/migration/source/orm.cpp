@@ -20,8 +20,9 @@ OrmFacts facts_of(Orm orm) {
               .casts_to_enum = true};
     case Orm::kSqlAlchemy:
       return {.name = "SQLAlchemy", .rejects_unknown_enum_value = true};
-    case Orm::kRails:
-      return {.name = "Rails", .reads_catalog = true, .accepts_newer_history = true};
+    case Orm::kRails:  // a model's enum does not fail on an unknown value, but reads it as nil
+      return {
+          .name = "Rails", .reads_catalog = true, .rejects_unknown_enum_value = true, .accepts_newer_history = true};
     case Orm::kKnex:
       return {.name = "Knex", .survives_new_result_type = true};
     case Orm::kTypeOrm:

@@ -5,10 +5,10 @@ import shutil
 import unittest
 from pathlib import Path
 
-from ..support.processes import ScratchDirectory
-from ..support.repository import Repository
 from ..capture.case import CaptureTest, columns, sql
 from ..capture.projects import Rails
+from ..support.processes import ScratchDirectory
+from ..support.repository import Repository
 
 LIST = "db/syzygy_columns.jsonl"
 INITIALIZER = "config/initializers/syzygy_columns.rb"
@@ -64,10 +64,10 @@ class Initializer(RailsTest):
         self.split()
         self.migrate("--pre-deploy")
         seen = "Account.create!.attributes.except('id').compact"
-        self.assertEqual(self.value(seen, self.first), {"state": "open", "term": "P1D"})
+        self.assertEqual(self.value(seen, self.first), {"state": "open", "term": 86400})
         finish = "system(ENV['SYZYGY'], 'migrate', '--local', exception: true)"
         self.assertEqual(
-            self.value(f"Account.first; {finish}; Account.transaction {{ Account.first; {seen} }}"), {"status": "open", "term": "P1D"}
+            self.value(f"Account.first; {finish}; Account.transaction {{ Account.first; {seen} }}"), {"status": "open", "term": 86400}
         )
         self.assertNotIn("state", columns(self.url))
 

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "migration/rewrite/patterns/enum_replacement.h"
@@ -208,10 +209,25 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
   }
 }
 
+// drizzle-kit writes such a type when a key is widened.
+Result<void> check_not_serial(const Context& context, const Action& action) {
+  const std::string& type = action.get<op::AlterColumnType>().type;
+  for (const auto& [serial, alias, integer] :
+       {std::array{"smallserial", "serial2", "smallint"}, std::array{"serial", "serial4", "integer"},
+        std::array{"bigserial", "serial8", "bigint"}}) {
+    if (type != serial && type != alias) continue;
+    return context.refuse(
+        "changes the type of " + described(action) + " to " + type + ", which PostgreSQL accepts only for a new column",
+        {edit_fix(std::string("write TYPE ") + integer + " instead; a column that has a sequence keeps it")});
+  }
+  return {};
+}
+
 Replacement change_type(const Context& context, const Action& action, const ClassifiedAction& classified) {
   const KnownColumn* known = context.schema.column(action.object, action.part);
   const auto type = type_of(context.statement, action.position);
   if (!type) return context.not_taken_apart();
+  SYZYGY_TRY(check_not_serial(context, action));
   const std::string value = using_of(context.statement, action).value_or(sql_name(action.part));
   const bool is_unused =
       is_pre(classified) && !context.answer && context.options.unreleased.distance_to(action.object, action.part) > 0;
