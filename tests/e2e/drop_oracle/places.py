@@ -170,9 +170,10 @@ def copy(source: Place, target: Place, condition: str = "", keeps_target: bool =
         return f"INSERT INTO {target.table} (id, {target.name}) {rows} ON CONFLICT (id) DO {action};"
     origin = f"(SELECT id, {source.name} FROM {source.table} FOR SHARE) AS origin" if locks else origin
     conditions += [f"origin.id = {target.table}.id"] if row else []
-    conditions += [f"{target.read()} IS NULL"] if keeps_target else []
+    own = f"{target.table}." if through else ""  # that relation may have the target's column too
+    conditions += [f"{target.read(own)} IS NULL"] if keeps_target else []
     where = f" WHERE {' AND '.join(conditions)}" if conditions else ""
-    return f"UPDATE {target.table} SET {target.assign(source.read(row))}{f' FROM {origin}' if row else ''}{where};"
+    return f"UPDATE {target.table} SET {target.assign(source.read(row), own)}{f' FROM {origin}' if row else ''}{where};"
 
 
 @dataclass(frozen=True)

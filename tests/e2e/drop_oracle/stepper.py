@@ -2,6 +2,7 @@
 
 The applier sends a transaction as one message (src/database/db/postgres/message.h). The relay sends its statements one by one, and the
 applier sees the same replies. Unlike a trigger, this changes nothing that the steps' guards could notice. It cannot stop inside a DO block.
+The position in an error counts from the single statement, so the applier may name another one.
 """
 
 import re
