@@ -24,7 +24,13 @@ _PROBLEMS_SHOWN = 5
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.frameworks", description="Ship schema changes with real frameworks.")
-    parser.add_argument("frameworks", nargs="*", default=list(PROJECTS), metavar="FRAMEWORK", help=", ".join(PROJECTS))
+    parser.add_argument(
+        "frameworks",
+        nargs="*",
+        default=list(report.recorded("syzygy")),
+        metavar="FRAMEWORK",
+        help=f"{', '.join(PROJECTS)} [those in results/]",
+    )
     parser.add_argument("--changes", nargs="+", choices=[one.name for one in CHANGES], metavar="CHANGE", help="%(choices)s")
     parser.add_argument("--only", choices=report.MODES, help="run only with Syzygy, or only with the framework's own command")
     parser.add_argument("--seed", type=int, default=1, help="chooses the rows and columns that are written")

@@ -183,7 +183,7 @@ def _meaning() -> Change:
 
 def _constraints() -> Change:
     migration = Migration(AddIndex("orders", "quantity"), AddCheck("orders", "quantity"), AddForeignKey("orders", "user_id", "users"))
-    return Change("constraints", "Add an index or a constraint", "order", [Release([migration])])
+    return Change("constraints", "Add an index or a constraint", "order", [Release([migration], answers=["--stage post_deploy"])])
 
 
 def _backfill() -> Change:

@@ -50,7 +50,8 @@ def _cell(cell: Result | None) -> str:
         return "**Stops**"
     if not cell["passed"]:
         return "**" + ", ".join(f"{cell[count]} {count}" for count in ("failed", "lost", "wrong") if cell[count]) + "**"
-    notes = [cell["detour"].lower() or ("asks" if cell["answers"] else ""), f"{cell['failed']} announced" if cell["failed"] else ""]
+    detour = cell["detour"]
+    notes = [detour[:1].lower() + detour[1:], "asks" if cell["answers"] else "", f"{cell['failed']} announced" if cell["failed"] else ""]
     return ", ".join(filter(None, ["Passes", *notes]))
 
 

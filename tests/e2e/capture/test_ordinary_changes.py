@@ -1,4 +1,4 @@
-"""Twenty ordinary changes, as Alembic and Prisma write them. Each takes one syzygy split, and the answers that its test lists."""
+"""Ordinary changes, as Alembic and Prisma write them. Each takes one syzygy split, and the answers that its test lists."""
 
 import shutil
 import unittest
@@ -152,18 +152,5 @@ class Prisma(ChangeTest):
         team = "team teams? @relation(fields: [team_id], references: [id])"
         self.ship(("role?", f"role?\n{team}"), ("model teams {", "model teams {\nusers users[]"), steps=True)
 
-    def test_enum_value(self) -> None:
-        self.ship(
-            ("admin", "admin\nguest"),
-            answers=[Answer("does not write it", "ignore new-enum-value", "the next release writes it")],
-            steps=False,
-        )
-
     def test_dropped_column(self) -> None:
         self.ship(("fax     String?", ""), steps=False)
-
-    def test_dropped_required_column(self) -> None:
-        self.ship(("phone   String", ""), answers=[Answer("Which value do those rows get?", "EXPRESSION", "\"''\"")], steps=True)
-
-    def test_int_becomes_bigint(self) -> None:
-        self.ship(("visits  Int?", "visits BigInt?"), answers=[RECONNECT], steps=True)

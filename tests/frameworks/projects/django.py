@@ -91,8 +91,15 @@ class Django(Project):
             if subject_of(answer) == "--default":
                 replies[r">>> $"] = shlex.split(answer)[1].partition("=")[2] + "\n"
         output = converse(self.checkout, f"{_MANAGE} makemigrations shop --name {name}", replies)
-        if re.search("Select an option", output):
+        if "Select an option" in output:
             self._given.append("makemigrations")
+        for undecided in re.findall(r"shop\.(\w+) needs a decision", output):
+            if "--stage post_deploy" not in self._answers:
+                raise Refused(output)
+            with open(self.checkout.root / f"shop/migrations/{undecided}.py", "a") as file:
+                file.write('    stage = "post_deploy"\n')
+            self._given.append("stage")
+            self._to_split.append(undecided)  # as syzygylint then advises
 
     def _split(self, name: str) -> None:
         command = f"{_MANAGE} syzygysplit shop.{name}"

@@ -107,4 +107,6 @@ class CapturedProject(Project):
             for file, migration in zip(files, release.migrations, strict=True):
                 if migration.marker:
                     self.checkout.insert(file, f"-- syzygy:{migration.marker}")
+                if migration.marker == "backfill":  # docs/capture.md
+                    self.checkout.must(f"sed -i '/^SET /d' {file}")
         return super().prepare(release)
