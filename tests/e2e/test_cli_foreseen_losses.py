@@ -21,15 +21,15 @@ def flag_in(refusal):
 class TwoBranchesTogether(StepsTest):
     def merged(self, comment=""):
         project = self.started()
-        (project.root / SOURCE).write_text("ALTER TABLE users ADD telefax text;\n")
-        (project.root / LATER).write_text("-- syzygy:stage post_deploy\nUPDATE users SET telefax = fax WHERE telefax IS NULL;\n")
-        (project.dir / "0004_drop.sql").write_text(comment + "ALTER TABLE users DROP fax;\n")
+        (project.root / SOURCE).write_text("ALTER TABLE users ADD years text;\n")
+        (project.root / LATER).write_text("-- syzygy:stage post_deploy\nUPDATE users SET years = age WHERE years IS NULL;\n")
+        (project.dir / "0004_drop.sql").write_text(comment + "ALTER TABLE users DROP age;\n")
         return project
 
     def test_the_release_does_not_begin_until_the_loss_is_accepted(self):
         project = self.merged("-- syzygy:ignore dropped-data because the new column is unrelated\n")
         refusal = self.ends(65, project.run(*PRE_DEPLOY), f"first deploy the one that has {LATER} but not migrations/0004_drop.sql")
-        self.assertEqual(project.sql("SELECT 1 FROM pg_attribute WHERE attname = 'telefax'"), [])
+        self.assertEqual(project.sql("SELECT 1 FROM pg_attribute WHERE attname = 'years'"), [])
         self.ends(65, project.run(*PRE_DEPLOY, "--accept-data-loss", "0002"))
         self.ends(0, project.run(*PRE_DEPLOY, *flag_in(refusal)))
 
@@ -73,6 +73,11 @@ class OneBranchInTwoParts(StepsTest):
                 refusal = self.ends(65, project.run(*PRE_DEPLOY), f"{LATER}:1", "now holds data", SOURCE)
                 self.ends(0, project.run(*PRE_DEPLOY, *flag_in(refusal)))
 
+    def test_a_rename_does_not_hide_the_loss(self):
+        project = self.deployed(NOTES, "ALTER TABLE notes RENAME TO memos; DELETE FROM memos;")
+        project.sql("INSERT INTO notes VALUES (1, 'first')")
+        self.ends(65, project.run(*PRE_DEPLOY), "rename-table")
+
     def test_a_wider_type_destroys_nothing(self):
         project = self.deployed(COLUMN, "ALTER TABLE users ALTER size TYPE bigint;")
         project.sql("UPDATE users SET size = 5")
@@ -87,6 +92,19 @@ class OneBranchInTwoParts(StepsTest):
         self.ends(0, project.run(*PRE_DEPLOY))
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT body FROM notes"), [("first",)])
+
+
+class NumberedFiles(StepsTest):
+    settings = 'dir = "migrations"\n'
+
+    def test_a_split_fill_of_some_rows_does_not_carry_its_source(self):
+        for rows, code in (("visits = 1", 65), ("age IS NOT NULL", 0)):
+            with self.subTest(rows):
+                project = self.started()
+                (project.root / SOURCE).write_text(f"ALTER TABLE users ADD years text;\nUPDATE users SET years = age WHERE {rows};\n")
+                self.ends(0, project.run("split", SOURCE, "--fill", "follow", "--reverse", "age = years"))
+                (project.dir / "0009_drop.sql").write_text("ALTER TABLE users DROP age;\n")
+                self.assertEqual("only in some rows" in self.ends(code, project.run("check")).out, code != 0)
 
 
 class Backups(StepsTest):

@@ -63,7 +63,7 @@ class Objections(StepsTest):
         )
         self.ends(0, project.run(*CHECK, "--strict"))
 
-    def test_a_one_way_copy_whose_source_a_later_file_drops_stops_check_and_split_but_not_migrate(self):
+    def test_a_one_way_copy_whose_source_a_later_file_drops_stops_every_command(self):
         fill, _, drop = COMPUTE.partition("ALTER TABLE users DROP")
         project = self.started()
         self.split(project, fill, "--fill", "follow")
@@ -72,7 +72,7 @@ class Objections(StepsTest):
         self.assertEqual((problem["rule"], problem["file"]), ("one-way-copy", "migrations/0003_drop.sql"))
         self.assertIn(f"syzygy split {SOURCE} --fill users.years=follow --reverse", problem["message"])
         self.ends(65, project.run("split", SOURCE, "--fill", "follow"), f"{SOURCE}:2:", "-- syzygy:ignore one-way-copy")
-        self.assertIn("Nothing copies back", self.ends(0, project.run(*PRE_DEPLOY)).err)
+        self.assertIn("Nothing copies back", self.ends(65, project.run(*PRE_DEPLOY)).err)
         self.answer(project, problem)
         self.ends(0, project.run(*CHECK, "--strict"))
 

@@ -112,7 +112,7 @@ class CheckTest(ChecksProject):
         source = "".join(path.read_text() for path in (self.root / "scripts").iterdir())
         defined = {name.replace("_", "-") for name in re.findall(r"^check_(\w+)\(\)", source, re.MULTILINE)}
         listed = {job.split("@")[0] for job in self.jobs(SYZYGY_OS_RELEASE="missing")}
-        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample", "claims", "verify"})
+        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample", "frameworks-ci", "claims", "verify"})
 
     def test_an_oracle_runs_on_the_oldest_and_the_newest_postgresql(self) -> None:
         self.assertEqual(self.jobs("split", "claims", "faults@16", "sim"), ["split@15", "split@18", "claims@18", "faults@16", "sim"])
@@ -228,7 +228,7 @@ class SampleTest(ChecksProject):
 
     def test_an_oracle_is_small_and_shares_the_development_tree(self) -> None:
         self.write("CMakeLists.txt", PROJECT.replace("unit_test_programs", "syzygy syzygyd"))
-        for variables, releases in (({}, 100), ({"SYZYGY_DROP_RELEASES": "7"}, 7)):
+        for variables, releases in (({}, 50), ({"SYZYGY_DROP_RELEASES": "7"}, 7)):
             self.sample("drops", SYZYGY_TEST_POSTGRES="/opt/bin", **variables)
             self.assertEqual(self.events()[-1], f"install --releases {releases} --seed 1")
         self.assertFalse((self.root / "build/long").exists())

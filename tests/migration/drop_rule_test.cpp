@@ -324,7 +324,7 @@ TEST(DropRule, AnArchiveNeedsALockIfAnythingCanStillWriteItsSource) {
        "DROP TABLE notes"},
       {inserts, "DROP TRIGGER log ON contacts; DROP TABLE notes"},
       {inserts, "DROP TRIGGER log ON contacts; ALTER TABLE notes DROP body"},
-      {trigger("set", "BEFORE UPDATE ON notes FOR EACH ROW", "NEW.body := '';"), "ALTER TABLE notes DROP body"},
+      {trigger("clear", "BEFORE UPDATE ON notes FOR EACH ROW", "NEW.body := '';"), "ALTER TABLE notes DROP body"},
   };
   for (const auto& [base, removal] : written) {
     EXPECT_EQ(asked({post(lock + copy + removal)}, {base}), "") << base << removal;

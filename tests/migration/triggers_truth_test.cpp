@@ -51,8 +51,8 @@ constexpr const char* kTriggerCreations[] = {
     "CREATE TRIGGER {g} BEFORE INSERT OR UPDATE OF {c} ON {s}.{t} FOR EACH ROW EXECUTE FUNCTION {S}.{f}()",
     "CREATE TRIGGER {g} AFTER UPDATE ON {t} FOR EACH ROW WHEN (NEW.{c} > 0) EXECUTE FUNCTION {f}('x')",
     "SET LOCAL search_path = {s}; CREATE TRIGGER {g} AFTER DELETE ON {t} EXECUTE FUNCTION {f}()",
-    "DO $$ BEGIN DROP TRIGGER IF EXISTS {g} ON {t}; CREATE TRIGGER {g} BEFORE DELETE ON {t} EXECUTE FUNCTION {f}(); "
-    "END $$",
+    ("DO $$ BEGIN DROP TRIGGER IF EXISTS {g} ON {t}; CREATE TRIGGER {g} BEFORE DELETE ON {t} EXECUTE FUNCTION {f}(); "
+     "END $$"),
 };
 constexpr const char* kTriggerChanges[] = {
     "CREATE OR REPLACE TRIGGER {g} AFTER INSERT ON {s}.{t} EXECUTE FUNCTION {f}()",
@@ -73,8 +73,8 @@ constexpr const char* kTriggerChanges[] = {
     "DROP TABLE {s}.{t}",
     "DROP SCHEMA two CASCADE",
     "CREATE FUNCTION {f}(int) RETURNS int LANGUAGE sql AS 'SELECT 1'; DROP FUNCTION {f}(int)",
-    "CREATE TABLE whole (LIKE {t}) PARTITION BY LIST (a); ALTER TABLE whole ATTACH PARTITION {t} DEFAULT; DROP TABLE "
-    "whole",
+    ("CREATE TABLE whole (LIKE {t}) PARTITION BY LIST (a); ALTER TABLE whole ATTACH PARTITION {t} DEFAULT; DROP TABLE "
+     "whole"),
     "DO $$ BEGIN EXECUTE format('DROP TRIGGER IF EXISTS %I ON {t}', 'none'); END $$",
 };
 

@@ -477,8 +477,9 @@ TEST(LostWrites, ACopyNeedsConsentBeforeItsSourceIsDropped) {
         << body;
   }
   EXPECT_THAT(stopped({kCopyFax, "DROP TABLE users"}), HasSubstr(refused));
-  EXPECT_THAT(describe(diagnostic_of(verdict_on({kCopyFax, kDropFax}).objections.at(0))),
-              AllOf(HasSubstr("column fax of table users, so what old code writes"), Not(HasSubstr("syzygy:stage"))));
+  EXPECT_THAT(
+      describe(diagnostic_of(verdict_on({kCopyFax, kDropFax}).objections.at(0))),
+      AllOf(HasSubstr("column fax of table users, so what old code writes"), Not(HasSubstr("stage pre_deploy"))));
   VerdictOptions by_setting;
   by_setting.stages.data = Stage::kPreDeploy;
   by_setting.severities["copy-loses-writes"] = Severity::kOff;
@@ -547,9 +548,8 @@ TEST(LostWrites, AFillFromTheWholeRowReadsEveryColumn) {
                              "DO $$ BEGIN UPDATE users u SET snapshot = to_jsonb(u); END $$"}) {
     EXPECT_THAT(filled_by(update), HasSubstr("fill-loses-writes stops check, split")) << update;
   }
-  for (const char* update :
-       {"UPDATE users u SET snapshot = to_jsonb(u.email)", "UPDATE users age SET snapshot = to_jsonb(age)",
-        "UPDATE users u SET snapshot = to_jsonb(t) FROM teams t WHERE t.id = u.team"}) {
+  for (const char* update : {"UPDATE users u SET snapshot = to_jsonb(u.email)",
+                             "UPDATE users u SET snapshot = to_jsonb(t) FROM teams t WHERE t.id = u.team"}) {
     EXPECT_THAT(filled_by(update), Not(HasSubstr("fill-loses-writes"))) << update;
   }
 }

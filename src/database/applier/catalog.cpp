@@ -1,5 +1,7 @@
 #include "applier/catalog.h"
 
+#include "db/split_support.h"
+
 namespace syzygy::applier {
 namespace {
 
@@ -28,19 +30,9 @@ Result<std::string> CatalogReader::default_schema() {
 }
 
 Result<bool> CatalogReader::holds_data(const migration::ObjectName& table, const std::string& column) {
-  const std::string name = migration::sql_name(table);
-  const std::string condition = column.empty() ? "" : " WHERE num_nonnulls(" + migration::sql_name(column) + ") > 0";
-  const auto find_data = [&]() -> db::Sql<db::Rows> {
-    auto exists = db_.query(
-        "SELECT 1 FROM pg_catalog.pg_attribute WHERE attrelid = to_regclass($1) AND $2::text IN ('', attname::text)",
-        {name, column});
-    if (!exists || exists->empty()) return exists;
-    return db_.query("SELECT 1 WHERE row_security_active($1::text) OR EXISTS (SELECT FROM " + name + condition + ")",
-                     {name});
-  };
-  const auto rows = SYZYGY_TRY(session_.with_retries<db::Rows>("look for data in " + describe(table),
-                                                               [&] { return in_read_transaction(db_, find_data); }));
-  return !rows.empty();
+  return session_.with_retries<bool>("look for data in " + describe(table), [&] {
+    return in_read_transaction(db_, [&] { return db_.split_support()->holds_data(table, column); });
+  });
 }
 
 }  // namespace syzygy::applier

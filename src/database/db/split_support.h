@@ -45,6 +45,8 @@ class SplitSupport {
 
   virtual Sql<TableLayout> read_layout(const std::string& table) = 0;
   virtual Sql<SideEffects> read_side_effects(const migration::Backfill& backfill, bool skips_triggers) = 0;
+  // As applier::Target::holds_data().
+  virtual Sql<bool> holds_data(const migration::ObjectName& table, const std::string& column) = 0;
   // Empty if this role can skip ordinary triggers; otherwise the statement that would let it.
   virtual Sql<std::string> grant_to_skip_triggers() = 0;
   // Deferred. Lasts until the transaction ends, at most.

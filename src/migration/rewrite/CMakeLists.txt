@@ -22,6 +22,6 @@ syzygy_library(syzygy_migration_rewrite bridge.cpp chunks.cpp conversion.cpp
   patterns/enum_replacement.cpp patterns/guarded_blocks.cpp patterns/kept_keys.cpp patterns/no_ops.cpp
   patterns/postponed_renames.cpp patterns/recreated_indexes.cpp patterns/replaced_indexes.cpp
   patterns/late_definitions.cpp recipes/move_to_table.cpp safe_stages.cpp table_bridge.cpp unreleased.cpp pieces/constant_fills.cpp
-  assumed_unused.cpp)
+  assumed_unused.cpp late_archives.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

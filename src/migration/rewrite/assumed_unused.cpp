@@ -35,19 +35,34 @@ Destruction destruction_by(const Action& action, const Schema& before) {
   return {"converts ", {action.part}};
 }
 
+// For each of these migrations, whether it is pending without an earlier one that it was to ship with.
+std::vector<bool> separated_among(const std::vector<std::size_t>& first_steps, const std::vector<Migration>& directory,
+                                  const std::vector<bool>& pending) {
+  std::vector<bool> is_separated;
+  std::size_t since_applied = 0;
+  for (const std::size_t i : first_steps) {
+    is_separated.push_back(pending[i] && directory[i].step == 1 &&
+                           directory[i].steps_file->released_with > since_applied);
+    since_applied = pending[i] ? since_applied + 1 : 0;
+  }
+  return is_separated;
+}
+
+// Split runs a drop as late as it can, and the verdict refuses an early one of an object in use.
+bool may_run_late(const Action& action, const StepsFile& file) {
+  return (action.is<op::Drop, op::DropColumn>() ? file.steps.back() : file.steps.front()).up.stage ==
+         Stage::kPostDeploy;
+}
+
 }  // namespace
 
 std::vector<AssumedUnused> outdated_assumptions(const std::vector<Migration>& directory,
                                                 const std::vector<bool>& pending, const StageRules& stages) {
   std::vector<std::size_t> first_steps;
-  std::vector<bool> is_separated;  // from a migration that it was to ship with
-  for (std::size_t i = 0, since_applied = 0; i < directory.size(); ++i) {
-    if (directory[i].step > 1) continue;
-    first_steps.push_back(i);
-    is_separated.push_back(pending[i] && directory[i].step == 1 &&
-                           directory[i].steps_file->released_with > since_applied);
-    since_applied = pending[i] ? since_applied + 1 : 0;
+  for (std::size_t i = 0; i < directory.size(); ++i) {
+    if (directory[i].step <= 1) first_steps.push_back(i);
   }
+  const std::vector<bool> is_separated = separated_among(first_steps, directory, pending);
   std::vector<AssumedUnused> found;
   if (std::ranges::count(is_separated, true) == 0) return found;
 
@@ -63,7 +78,6 @@ std::vector<AssumedUnused> outdated_assumptions(const std::vector<Migration>& di
     const Unreleased unreleased = find_unreleased(std::span(written).first(i), file.released_with, stages);
     const auto note = [&](const Statement& statement, const Action& action) {
       const auto [verb, columns] = destruction_by(action, schema);
-      const GeneratedStep& step = action.is<op::Drop, op::DropColumn>() ? file.steps.back() : file.steps.front();
       for (const std::string& column : columns) {
         const std::size_t distance =
             std::max(unreleased.distance_to(action.object), unreleased.distance_to(action.object, column));
@@ -71,7 +85,7 @@ std::vector<AssumedUnused> outdated_assumptions(const std::vector<Migration>& di
         found.push_back({first_steps[i], statement.place,
                          excerpt(Dialect::kPostgres, statement.text, kObjectionStatementBytesMax),
                          verb + (column.empty() ? "" : "column " + column + " of ") + describe(action.object),
-                         action.object, column, written[i - distance].up.path, step.up.stage == Stage::kPostDeploy});
+                         action.object, column, written[i - distance].up.path, may_run_late(action, file)});
       }
     };
     const std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, schema, written[i].schema);

@@ -105,6 +105,16 @@ bool keeps_nulls(const Piece& earlier, const Piece& later) {
          });
 }
 
+// New code's inserts need DROP NOT NULL before the backup of that column runs (late_archives.h).
+bool drops_not_null_after_backup(const Piece& earlier, const Piece& later, const Schema& before) {
+  const auto is_of_backup = [&](const Action& action) {
+    return action.is<op::Lock>() || (action.is<op::CreateTable, op::Insert>() && !before.exists(action.object));
+  };
+  return earlier.stage != later.stage && !later.principal() &&
+         std::ranges::all_of(later.analysis.actions, &Action::is<op::DropNotNull>) &&
+         std::ranges::all_of(earlier.analysis.actions, is_of_backup);
+}
+
 // DROP NOT NULL needs only a primary key to be gone.
 bool drops_not_null_after_constraint(const Piece& earlier, const Piece& later, const Schema& before) {
   const Action& drop = earlier.subject();
@@ -478,6 +488,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     }
   }
   if (drops_not_null_after_constraint(earlier, later, before)) return {};
+  if (drops_not_null_after_backup(earlier, later, before)) return {};
   return why_in_order(earlier.footprint, later.footprint);
 }
 

@@ -8,6 +8,7 @@
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/draft_checks.h"
 #include "migration/rewrite/draft_text.h"
+#include "migration/rewrite/late_archives.h"
 #include "migration/rewrite/opened_rows.h"
 #include "migration/rewrite/origins.h"
 #include "migration/rewrite/own_transactions.h"
@@ -178,6 +179,7 @@ class Splitter {
 
   Result<void> cut_and_check_pieces() {
     keep_openings_with_drops(draft_);
+    keep_archives_late(draft_);
     SYZYGY_TRY(cut_into_pieces(draft_.has_post_stage()));
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
     // that.

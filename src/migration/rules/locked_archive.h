@@ -18,9 +18,11 @@ inline bool locks_for_archive(const Subject& subject, std::size_t index, const O
   };
   const auto copies_it = [&](const Analysis& analysis) {
     const Action& copy = analysis.actions.front();
+    const auto creates_it = [&](const Action& action, const Statement&) {
+      return action.is<op::CreateTable>() && same_object(action.object, copy.object);
+    };
     return copy.is<op::CreateTable, op::Insert>() && reads_rows(copy) &&
-           std::ranges::any_of(analysis.names, is_table) &&
-           (subject.is_new(copy.object) || subject.given.next(index, copy.object));
+           std::ranges::any_of(analysis.names, is_table) && subject.any_nearby(creates_it);
   };
   return subject.script.stage == Stage::kPostDeploy && std::ranges::any_of(subject.analyses[index].actions, locks_it) &&
          std::ranges::any_of(subject.analyses.subspan(index), copies_it);

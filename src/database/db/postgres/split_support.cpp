@@ -77,4 +77,16 @@ std::string PostgresSplitSupport::fill_remaining(const migration::Backfill& back
       backfill.table, backfill.set, backfill.where, limit);
 }
 
+Sql<bool> PostgresSplitSupport::holds_data(const migration::ObjectName& table, const std::string& column) {
+  const std::string name = migration::sql_name(table);
+  const Rows columns = SYZYGY_TRY(db_.query(
+      "select 1 from pg_catalog.pg_attribute where attrelid = to_regclass($1) and $2::text in ('', attname::text)",
+      {name, column}));
+  if (columns.empty()) return false;
+  const std::string condition = column.empty() ? "" : " where num_nonnulls(" + migration::sql_name(column) + ") > 0";
+  const Rows found = SYZYGY_TRY(db_.query(
+      "select 1 where row_security_active($1::text) or exists (select from " + name + condition + ")", {name}));
+  return !found.empty();
+}
+
 }  // namespace syzygy::db

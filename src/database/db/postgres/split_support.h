@@ -17,6 +17,7 @@ class PostgresSplitSupport final : public SplitSupport {
 
   Sql<TableLayout> read_layout(const std::string& table) override;
   Sql<SideEffects> read_side_effects(const migration::Backfill& backfill, bool skips_triggers) override;
+  Sql<bool> holds_data(const migration::ObjectName& table, const std::string& column) override;
   Sql<std::string> grant_to_skip_triggers() override;
   Sql<void> skip_triggers(bool skip) override;
   [[nodiscard]] std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const override;

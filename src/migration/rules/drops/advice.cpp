@@ -149,7 +149,7 @@ class Wording {
     question.problem = (holder(drop_.holder).dropped ? "drops " : "renames ") + table + ", and gives its name to " +
                        (handover.heir ? "another table" : "a view");
     if (doubt_.copies.empty()) {
-      question.problem += ". Nothing copies the rows, so they are lost to the application";
+      question.problem += ". This release does not copy the rows, so they are lost to the application";
       question.question = "May the application lose every row that " + table + " has by then?";
     } else {
       question.answer = &kCopyLosesWrites;

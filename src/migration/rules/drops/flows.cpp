@@ -25,7 +25,7 @@ bool fires_on(const Trigger& trigger, const Flow& cause) {
 
 }  // namespace
 
-void Flows::begin_migration(const std::vector<RowWrite>& fills) {
+void Flows::set_authors_fills(const std::vector<RowWrite>& fills) {
   authors_fills_.clear();
   for (const RowWrite& fill : fills) authors_fills_.emplace(fill.column, fill);
 }

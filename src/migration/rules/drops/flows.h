@@ -18,8 +18,8 @@ class Flows {
   Flows(Dialect dialect, const KnownTriggers& known, Trace& trace, Holders& holders, Routines& routines)
       : dialect_(dialect), known_(known), trace_(trace), holders_(holders), routines_(routines) {}
 
-  // Before a migration, or its first step. `fills` are its author's writes, if it has steps.
-  void begin_migration(const std::vector<RowWrite>& fills);
+  // The writes that split's backfills stand for, from here on.
+  void set_authors_fills(const std::vector<RowWrite>& fills);
   // The triggers that are still disabled end here.
   void end_run(const Site& site);
 

@@ -35,6 +35,8 @@ Forms::Forms(const Trace& trace, Setting setting) : trace_(trace), setting_(sett
       return holder(id).dropped && holder(id).table == holder(flow->target).table;
     };
     if (std::ranges::any_of(flow->all.named, is_dropped)) derived.insert(flow->target);
+    const auto is_elsewhere = [&](HolderId id) { return holder(id).table != holder(flow->target).table; };
+    if (std::ranges::any_of(flow->all.named, is_elsewhere)) joined_.insert(flow->target);
   }
   for (HolderId id = trace.first_holder; id < trace.holders.size(); ++id) {
     const Holder& one = holder(id);
@@ -145,7 +147,11 @@ std::optional<Form> Forms::of_replacement(const Removal& drop, const Doubt& doub
   const auto reaches_new_column = [&](const Copy& copy) {
     return copy.destination == table || (holder(copy.destination).table == table && trace_.is_new(copy.destination));
   };
-  if (std::ranges::any_of(doubt.copies, reaches_new_column)) return std::nullopt;
+  // A new column may also refer to the table that has taken the values.
+  const auto refers_to_copy = [&](const Addition& one) { return !doubt.copies.empty() && joined_.contains(one.id); };
+  if (std::ranges::any_of(doubt.copies, reaches_new_column) ||
+      std::ranges::any_of(additions_to(table, drop.site), refers_to_copy))
+    return std::nullopt;
   const KnownColumn* live =
       setting_.catalogue != nullptr ? setting_.catalogue->column(action.object, action.part) : nullptr;
   const DroppedColumn dropped{action, live != nullptr ? live->type : drop.type, setting_.dialect, setting_.schema};

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class Forms {
   const Trace& trace_;
   Setting setting_;
   std::map<std::pair<HolderId, std::size_t>, std::vector<Addition>> additions_;  // columns, by table and migration
+  std::set<HolderId> joined_;  // what the release fills from another table
 };
 
 // Whether the rule is one of the forms.

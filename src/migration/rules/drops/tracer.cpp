@@ -12,6 +12,7 @@
 #include "migration/rules/drops/routines.h"
 #include "migration/rules/table_move.h"
 #include "migration/sql/builtins.h"
+#include "migration/sql/generated/guarded_fills.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/split_output.h"
 
@@ -38,7 +39,7 @@ class ActionTracer final : public Tracer {
   void begin_migration(const Script& original, bool in_steps) override {
     original_ = &original;
     first_step_ = trace_.runs.size();
-    flows_.begin_migration(in_steps ? read_original(original) : std::vector<RowWrite>{});
+    flows_.set_authors_fills(in_steps ? read_original(original) : std::vector<RowWrite>{});
   }
 
   void begin_run(const Run& run, std::span<const Statement> statements, std::span<const Analysis> analyses) override {
@@ -131,6 +132,8 @@ class ActionTracer final : public Tracer {
     if (!in_transaction_) end_transaction();
     const Statement& statement = statements_[index];
     of_split_ = dialect_ == Dialect::kPostgres && is_split_block(statement.text);
+    if (of_split_ && in_release() && trace_.runs.back().script == original_)
+      flows_.set_authors_fills(guarded_fills_in(statement.text));
     if (is_file_declared_ || declares_copy(statement))
       trace_.declared_copies.push_back({first_step_, flows_.read_by(code(), analyses_[index], site_.order)});
   }
