@@ -124,7 +124,7 @@ class Abandon(StepsTest):
         drop = "-- syzygy:ignore dropped-data because it is unused\nALTER TABLE users DROP COLUMN age;\n"
         self.split(project, begun + drop)
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
-        self.split(project, begun + "UPDATE users SET name = age;\n" + drop, *LATE)
+        self.split(project, begun + "UPDATE users SET name = age;\n" + drop.replace("dropped-data", "copy-loses-writes"), *LATE)
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT name FROM users ORDER BY id"), [("36",), ("85",)])
 

@@ -165,7 +165,9 @@ class AdviceTest(ReverseTest):
             TO_ENUM.replace("ALTER TABLE items DROP status;", ""),
             TO_ENUM.replace("UPDATE", "-- syzygy:ignore one-way-copy because old code only reads\nUPDATE"),
             "ALTER TABLE items ADD size int;\nUPDATE items SET size = length(status);\n"
-            + TO_ENUM.replace("ALTER TABLE items DROP", "-- syzygy:ignore dropped-data because it is accepted\nALTER TABLE items DROP"),
+            + TO_ENUM.replace(
+                "ALTER TABLE items DROP", "-- syzygy:ignore copy-loses-writes because it is accepted\nALTER TABLE items DROP"
+            ),
         ):
             with self.subTest(change):
                 self.assertNotIn("is copied back", self.said(change, base=STATUSES))

@@ -50,7 +50,7 @@ class MoveToAnotherTable(StepsTest):
     def between_the_stages(self, base=USERS, change=MOVE):
         project = self.started(base=base)
         (project.root / SOURCE).write_text(change)
-        self.ends(65, project.run("check"), "if not: syzygy split")
+        self.ends(65, project.run("check"), "to keep every write: syzygy split")
         self.ends(0, project.run("split"), "deadlock")
         self.ends(0, project.run("check", "--strict", "--rows"))
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))

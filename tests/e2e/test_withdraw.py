@@ -178,7 +178,7 @@ class Databases(Branch):
         self.migrate(0, "nothing to do")
 
     def test_a_begun_backfill_is_refused_until_the_operator_chooses_its_rows(self):
-        backfill = "-- syzygy:backfill\nUPDATE users SET n = n + {};"
+        backfill = "-- syzygy:backfill\n-- syzygy:ignore late-update because no code writes n\nUPDATE users SET n = n + {};"
         for command, rows in (("syzygy backfill cancel", [(11,), (10,)]), ("syzygy backfill resume", [(1,), (10,)])):
             with self.subTest(command):
                 self.merged(True, m0002_fill=backfill.format("1 / (2 - id)"))
