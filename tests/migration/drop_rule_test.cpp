@@ -169,8 +169,8 @@ TEST(DropRule, AsksAboutEveryWayToReadADroppedColumn) {
            "WITH f AS (UPDATE users SET active = true RETURNING *) INSERT INTO notes SELECT id, f::text FROM f",
            "MERGE INTO contacts c USING users u ON u.id = c.id WHEN NOT MATCHED THEN INSERT VALUES (u.id, u.fax)",
            "CREATE TEMP TABLE t AS SELECT id, fax AS n FROM users; INSERT INTO contacts SELECT id, n FROM t",
-           "ALTER TABLE users ADD t text; UPDATE users SET t = fax; UPDATE users SET phone = t; ALTER TABLE users DROP "
-           "t",
+           ("ALTER TABLE users ADD t text; UPDATE users SET t = fax; UPDATE users SET phone = t; "
+            "ALTER TABLE users DROP t"),
            "DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM users LOOP INSERT INTO contacts VALUES (r.id, r.fax); "
            "END LOOP; END $$",
            "DO $$ DECLARE v text; BEGIN SELECT fax INTO v FROM users; UPDATE contacts SET number = v; END $$",

@@ -161,6 +161,7 @@ class ToolSteps(AlembicTest):
         mark(project.files("0030*")[0], "post_deploy")
         self.ends(65, project.syzygy("check"), "must follow 0030")
         project.files("0040*")[0].unlink()
+        (project.root / "alembic" / "versions" / "r3_colour.py").unlink()
         self.ends(65, project.syzygy("check"), "migrates_at_startup = false")
         project.configure("migrates_at_startup = false")
         self.ends(0, project.syzygy("check"))
