@@ -159,7 +159,7 @@ class Backfills(ShopTest):
 
     def test_a_background_backfill_is_left_to_a_later_run(self):
         notes = "CREATE TABLE notes (id int PRIMARY KEY, body text, size int); INSERT INTO notes VALUES (1, 'a');"
-        fill = "-- syzygy:backfill background\nUPDATE notes SET size = length(body);"
+        fill = "-- syzygy:backfill background\n-- syzygy:ignore copy-loses-writes because no code writes it\nUPDATE notes SET size = length(body);"
         self.shop.release("v3", "v1", m0002_notes=notes)
         self.shop.release("v4", "v3", m0003_fill=fill, m0004_body="ALTER TABLE notes DROP COLUMN body;")
         self.shop.configure("v4", regions=["eu"])

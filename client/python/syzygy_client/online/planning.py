@@ -27,7 +27,8 @@ from .steps_file import StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)
 _DROP = re.compile(r'(?m)^(?=(?:ALTER TABLE \S+ DROP COLUMN|DROP TABLE) ")')  # as Django writes it
-_DECLARATION = "-- syzygy:ignore dropped-data because syzygy-client judges it\n"
+# Not copy-loses-writes or one-way-copy, which would also turn recipes off.
+_DECLARATION = "-- syzygy:ignore dropped-data, fill-loses-writes because syzygy-client judges it\n"
 
 
 @dataclass
