@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/escaping.h"
-#include "migration/rules/lossy_reverse.h"
+#include "migration/rules/common/lossy_reverse.h"
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/live_schema.h"
 #include "workflow/check/schema_file.h"

@@ -243,7 +243,7 @@ class Arrows(unittest.TestCase):
             ("src/coordinator/engine/lane.cpp", '#include "api/service.h"'),
             ("src/coordinator/api/service.cpp", '#include "store/store.h"'),
             ("src/migration/plan/plan.cpp", '#include "engine/engine.h"'),
-            ("src/migration/rules/linter.cpp", '#include "db/driver.h"'),
+            ("src/migration/rules/linter/linter.cpp", '#include "db/driver.h"'),
             ("src/database/db/postgres/driver.cpp", '#include "history/ledger.h"'),
             ("src/database/history/ledger.cpp", '#include "applier/target.h"'),
             ("src/database/workload/workload.cpp", '#include "verify/verify.h"'),

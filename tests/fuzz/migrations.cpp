@@ -8,7 +8,7 @@
 #include "base/sha256.h"
 #include "migration/plan/plan.h"
 #include "migration/rules/drops/drop_rule.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/rules/rule.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/formats.h"

@@ -16,7 +16,7 @@
 #include "migration/rewrite/layout.h"
 #include "migration/rewrite/own_transactions.h"
 #include "migration/rewrite/split.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 

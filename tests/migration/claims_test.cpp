@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/rules/rule.h"
 #include "migration/schema/types.h"
 #include "migration/sql/analysis.h"

@@ -9,7 +9,7 @@
 
 #include "migration/plan/plan.h"
 #include "migration/rewrite/split.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/types.h"
 #include "migration/source/markers.h"

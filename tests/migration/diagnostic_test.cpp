@@ -1,5 +1,5 @@
 // The printer of diagnostics, and the forms of SQL text that commit hooks do not change.
-#include "migration/rules/diagnostic.h"
+#include "migration/rules/diagnostics/diagnostic.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

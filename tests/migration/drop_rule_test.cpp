@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/join.h"
-#include "migration/rules/fixes.h"
+#include "migration/rules/verdict/fixes.h"
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 

@@ -1,6 +1,7 @@
 // Baselines written by released versions must keep matching after messages are reworded. The expected values come from
-// a build with the released wording: if a test here fails, extend rules/fingerprint.cpp instead of changing them.
-#include "migration/rules/fingerprint.h"
+// a build with the released wording: if a test here fails, extend rules/linter/fingerprint.cpp instead of changing
+// them.
+#include "migration/rules/linter/fingerprint.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/rules/rules.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"

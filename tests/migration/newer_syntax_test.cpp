@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "migration/effects/effects.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 #include "migration/source/markers.h"
 #include "migration/sql/analysis.h"
 

@@ -13,7 +13,7 @@
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/staged_write.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/generated/backfill.h"

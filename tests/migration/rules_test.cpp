@@ -10,10 +10,10 @@
 #include <string>
 
 #include "base/sha256.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/diagnostics/tool_syntax.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/rules/page.h"
 #include "migration/rules/rule.h"
-#include "migration/rules/tool_syntax.h"
 #include "migration/source/markers.h"
 #include "tests/paths.h"
 

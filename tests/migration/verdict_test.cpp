@@ -1,5 +1,5 @@
 // The verdict on a release, and what the files that split wrote depend on.
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "migration/plan/plan.h"
-#include "migration/rules/fixes.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
+#include "migration/rules/verdict/fixes.h"
 #include "migration/source/markers.h"
 #include "migration/source/steps.h"
 #include "tests/paths.h"

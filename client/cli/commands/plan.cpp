@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
 #include "migration/plan/stage_order.h"
-#include "migration/rules/tool_syntax.h"
+#include "migration/rules/diagnostics/tool_syntax.h"
 #include "migration/source/steps.h"
 #include "migration/stage/unmatched.h"
 #include "workflow/check/git.h"

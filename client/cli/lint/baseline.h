@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 
 namespace syzygy::cli {
 

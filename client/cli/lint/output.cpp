@@ -12,7 +12,7 @@
 #include "base/join.h"
 #include "base/utf8.h"
 #include "base/version.h"
-#include "migration/rules/tool_syntax.h"
+#include "migration/rules/diagnostics/tool_syntax.h"
 
 namespace syzygy::cli {
 namespace {

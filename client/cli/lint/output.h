@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/rules/diagnostic.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/diagnostics/diagnostic.h"
+#include "migration/rules/linter/linter.h"
 
 namespace syzygy::cli {
 

@@ -5,7 +5,7 @@
 #include <iosfwd>
 #include <optional>
 
-#include "migration/rules/diagnostic.h"
+#include "migration/rules/diagnostics/diagnostic.h"
 
 namespace syzygy::cli {
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "schema/compare.h"
 #include "schema/replay.h"
 #include "schema/steps.h"

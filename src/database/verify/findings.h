@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "verify/rules.h"
 #include "verify/verify.h"
 

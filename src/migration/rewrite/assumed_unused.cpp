@@ -4,9 +4,9 @@
 #include <span>
 
 #include "migration/rewrite/unreleased.h"
-#include "migration/rules/messages.h"
-#include "migration/rules/type_family.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/common/messages.h"
+#include "migration/rules/common/type_family.h"
+#include "migration/rules/verdict/verdict.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 

@@ -9,7 +9,7 @@
 #include "migration/rewrite/bridged_tables.h"
 #include "migration/rewrite/opened_rows.h"
 #include "migration/rewrite/schedule.h"
-#include "migration/rules/broad_cleanup.h"
+#include "migration/rules/fails_release/broad_cleanup.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/readers.h"
 #include "migration/stage/lookahead.h"

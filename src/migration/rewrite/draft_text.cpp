@@ -6,7 +6,7 @@
 #include <span>
 
 #include "migration/rewrite/undo.h"
-#include "migration/rules/ignore.h"
+#include "migration/rules/linter/ignore.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/source/formats.h"
 #include "migration/sql/readers.h"

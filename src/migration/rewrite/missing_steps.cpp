@@ -4,7 +4,7 @@
 
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/steps_layout.h"
-#include "migration/rules/fixes.h"
+#include "migration/rules/verdict/fixes.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::migration {
 

@@ -10,7 +10,7 @@
 #include "base/join.h"
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/move_template.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/clause_text.h"

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "migration/rules/messages.h"
-#include "migration/rules/opened_before_drop.h"
+#include "migration/rules/common/messages.h"
+#include "migration/rules/loses_data/opened_before_drop.h"
 
 namespace syzygy::migration {
 namespace {

@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "migration/rules/diagnostic.h"
-#include "migration/rules/late_changes.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/common/late_changes.h"
+#include "migration/rules/diagnostics/diagnostic.h"
+#include "migration/rules/verdict/verdict.h"
 #include "migration/sql/statements.h"
 
 namespace syzygy::migration {

@@ -1,6 +1,6 @@
 #include "migration/rewrite/rerunnable_indexes.h"
 
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 
 namespace syzygy::migration {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "migration/rewrite/pieces/constant_fills.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {

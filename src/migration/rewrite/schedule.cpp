@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {

@@ -22,7 +22,7 @@
 #include "migration/rewrite/rewriter.h"
 #include "migration/rewrite/safe_stages.h"
 #include "migration/rewrite/schedule.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
 #include "migration/sql/copy_rows.h"

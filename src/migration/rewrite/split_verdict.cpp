@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "migration/rewrite/refusal.h"
-#include "migration/rules/fixes.h"
-#include "migration/rules/late_changes.h"
+#include "migration/rules/common/late_changes.h"
+#include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/step_origins.h"
+#include "migration/rules/verdict/fixes.h"
 #include "migration/source/steps.h"
 
 namespace syzygy::migration {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "migration/rewrite/split.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::migration {
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "migration/rules/table_move.h"
+#include "migration/rules/common/table_move.h"
 
 namespace syzygy::migration {
 

@@ -5,7 +5,7 @@
 #include "migration/rewrite/bridged_tables.h"
 #include "migration/rewrite/conversion.h"
 #include "migration/rewrite/piece.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/types.h"
 #include "migration/sql/keywords.h"

@@ -19,7 +19,7 @@
 #include "base/plan.h"
 #include "migration/effects/effects.h"
 #include "migration/rules/consequence.h"
-#include "migration/rules/diagnostic.h"
+#include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/schema/schema.h"
 #include "migration/source/orm.h"
 #include "migration/source/source.h"

@@ -108,7 +108,8 @@ struct SourceOptions {
 // steps (steps.h). Errors (kInvalidArgument, kFailedPrecondition,
 // kPermissionDenied, kResourceExhausted; reasons MIGRATIONS_MISSING, _EMPTY, _UNREADABLE, _TWO_OF_ONE_NUMBER,
 // _BAD_NAME, _BAD_MARKER, _BAD_TEXT, _TOO_LARGE, _FORMAT, _CHECKSUM; metadata "path", "line") name the files and a fix,
-// and map to exit code 65. Errors about one file are also lint findings: see rules/fingerprint.h before rewording one.
+// and map to exit code 65. Errors about one file are also lint findings: see rules/linter/fingerprint.h before
+// rewording one.
 Result<std::vector<Migration>> read_directory(const std::filesystem::path& directory, const SourceOptions& options);
 
 // The script's statements, with their places in its file. Errors: why it cannot run, and those of split_statements().

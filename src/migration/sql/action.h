@@ -110,7 +110,7 @@ bool is_set_local(const Action& action);
 bool sets_timeout(const Action& action);
 
 // What distinguishes the action, as part of a message: "column", "revokes privileges", "calls f, whose effects are
-// unknown". Empty if no message needs it. Findings quote it: see rules/fingerprint.h before rewording one.
+// unknown". Empty if no message needs it. Findings quote it: see rules/linter/fingerprint.h before rewording one.
 std::string describe_detail(const Action& action);
 
 }  // namespace syzygy::migration

@@ -50,7 +50,7 @@ inline constexpr std::size_t kStatementsMax = 1'000'000;  // per text; more is a
 // `name` is the file's path for messages ("migrations/0004_add.sql"); `first_line` is the line of the file at which
 // `text` begins. Empty statements (";;") are dropped. Errors (kInvalidArgument, metadata "file", "line", "column"):
 // reasons SQL_UNTERMINATED (a string, comment, parenthesis or body), SQL_SHELL_COMMAND, SQL_COPY_STDIN,
-// SQL_TOO_MANY_STATEMENTS. They are also lint findings: see rules/fingerprint.h before rewording one.
+// SQL_TOO_MANY_STATEMENTS. They are also lint findings: see rules/linter/fingerprint.h before rewording one.
 Result<std::vector<Statement>> split_statements(Dialect dialect, std::string_view text, std::string_view name,
                                                 std::size_t first_line = 1);
 

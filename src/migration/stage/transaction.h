@@ -19,7 +19,7 @@
 
 namespace syzygy::migration {
 
-// How an error recommends the marker. rules/tool_syntax.h replaces it with the equivalent in other tools.
+// How an error recommends the marker. rules/diagnostics/tool_syntax.h replaces it with the equivalent in other tools.
 inline constexpr std::string_view kNoTransactionAdvice = "-- syzygy:no-transaction into the file";
 
 struct TransactionMode {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "rows/outcome.h"
 #include "workflow/check/problem.h"
 #include "workflow/failure.h"

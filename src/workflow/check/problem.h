@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "migration/rules/diagnostic.h"
+#include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/source/source.h"
 
 namespace syzygy::workflow {

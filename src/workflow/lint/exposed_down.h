@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "migration/source/source.h"
 
 namespace syzygy::workflow {

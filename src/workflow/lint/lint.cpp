@@ -5,10 +5,10 @@
 #include <optional>
 #include <set>
 
+#include "migration/rules/diagnostics/tool_syntax.h"
+#include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/steps_lint.h"
-#include "migration/rules/tool_syntax.h"
-#include "migration/rules/waivers.h"
+#include "migration/rules/verdict/waivers.h"
 #include "migration/source/files.h"
 #include "migration/source/steps.h"
 #include "workflow/check/git.h"

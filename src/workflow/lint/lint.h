@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 #include "workflow/context.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/directory.h"

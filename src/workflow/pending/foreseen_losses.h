@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 #include "workflow/context.h"
 
 namespace syzygy::workflow {

@@ -12,7 +12,7 @@
 #include "history/new_table.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/stage_order.h"
-#include "migration/rules/tool_syntax.h"
+#include "migration/rules/diagnostics/tool_syntax.h"
 #include "migration/source/formats.h"
 #include "migration/stage/unmatched.h"
 #include "workflow/pending/accepted.h"

@@ -7,9 +7,9 @@
 
 #include "base/reasons.h"
 #include "migration/plan/stage_question.h"
-#include "migration/rules/fixes.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/fixes.h"
+#include "migration/rules/verdict/verdict.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 #include "migration/source/formats.h"
 #include "workflow/check/git.h"
 #include "workflow/config.h"

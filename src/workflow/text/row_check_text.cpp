@@ -4,7 +4,7 @@
 
 #include "base/escaping.h"
 #include "base/join.h"
-#include "migration/rules/lossy_reverse.h"
+#include "migration/rules/common/lossy_reverse.h"
 
 namespace syzygy::workflow {
 namespace {

@@ -1,4 +1,4 @@
-"""Reads the diagnostics that `check`, `split`, `migrate` and `lint` print (src/migration/rules/diagnostic.cpp)."""
+"""Reads the diagnostics that `check`, `split`, `migrate` and `lint` print (src/migration/rules/diagnostics/diagnostic.cpp)."""
 
 import re
 import shlex

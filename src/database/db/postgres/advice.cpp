@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/join.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 
 namespace syzygy::db {
 namespace {

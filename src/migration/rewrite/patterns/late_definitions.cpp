@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rules/common/table_move.h"
 #include "migration/rules/drops/declarations.h"
-#include "migration/rules/table_move.h"
 
 namespace syzygy::migration {
 namespace {

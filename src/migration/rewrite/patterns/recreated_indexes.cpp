@@ -7,7 +7,7 @@
 
 #include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
 
 namespace syzygy::migration {

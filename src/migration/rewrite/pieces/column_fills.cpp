@@ -10,8 +10,8 @@
 #include "migration/rewrite/pieces/derived_pieces.h"
 #include "migration/rewrite/pieces/moved_pieces.h"
 #include "migration/rewrite/reversal.h"
-#include "migration/rules/messages.h"
-#include "migration/rules/stale_fill.h"
+#include "migration/rules/common/messages.h"
+#include "migration/rules/fails_release/stale_fill.h"
 #include "migration/schema/types.h"
 #include "migration/sql/generated/pattern.h"
 

@@ -11,7 +11,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/reversal.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
 
 namespace syzygy::migration::recipes {

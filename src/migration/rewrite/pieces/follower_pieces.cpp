@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "migration/rewrite/patterns/enum_replacement.h"
-#include "migration/rules/type_family.h"
+#include "migration/rules/common/type_family.h"
 #include "migration/schema/types.h"
 #include "migration/sql/clause_text.h"
 

@@ -10,9 +10,9 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rules/late_changes.h"
-#include "migration/rules/text_to_enum.h"
-#include "migration/rules/type_family.h"
+#include "migration/rules/common/late_changes.h"
+#include "migration/rules/common/type_family.h"
+#include "migration/rules/fails_release/text_to_enum.h"
 #include "migration/schema/types.h"
 #include "migration/source/orm_facts.h"
 

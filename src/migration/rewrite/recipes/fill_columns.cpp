@@ -10,7 +10,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rules/stale_fill.h"
+#include "migration/rules/fails_release/stale_fill.h"
 #include "migration/sql/edits.h"
 #include "migration/sql/own_conditions.h"
 #include "migration/sql/postgres/tree.h"

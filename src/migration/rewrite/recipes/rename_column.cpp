@@ -8,7 +8,7 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/schema/types.h"
 #include "migration/source/orm_facts.h"

@@ -4,7 +4,7 @@
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/reversal.h"
-#include "migration/rules/messages.h"
+#include "migration/rules/common/messages.h"
 #include "migration/source/orm_facts.h"
 
 namespace syzygy::migration::recipes {

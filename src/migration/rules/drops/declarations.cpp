@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
-#include "migration/rules/step_origins.h"
 #include "migration/sql/script_analysis.h"
 
 namespace syzygy::migration::drop_rule {

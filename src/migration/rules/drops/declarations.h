@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/rules/ignore.h"
+#include "migration/rules/linter/ignore.h"
 #include "migration/source/source.h"
 #include "migration/sql/action.h"
 #include "migration/sql/analysis.h"

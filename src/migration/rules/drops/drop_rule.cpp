@@ -11,7 +11,7 @@
 #include "migration/rules/drops/declarations.h"
 #include "migration/rules/drops/forms.h"
 #include "migration/rules/drops/history.h"
-#include "migration/rules/step_origins.h"
+#include "migration/rules/linter/step_origins.h"
 #include "migration/source/steps.h"
 #include "migration/sql/deduplication.h"
 

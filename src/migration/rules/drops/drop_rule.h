@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/linter.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/linter/linter.h"
+#include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::migration {
 

@@ -5,8 +5,8 @@
 
 #include "base/join.h"
 #include "base/text.h"
+#include "migration/rules/common/messages.h"
 #include "migration/rules/drops/advice.h"
-#include "migration/rules/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "migration/rules/drops/trace.h"
-#include "migration/rules/verdict.h"
+#include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::migration::drop_rule {
 

@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "migration/rules/enabled_rules.h"
+#include "migration/rules/linter/enabled_rules.h"
 
 namespace syzygy::migration::drop_rule {
 

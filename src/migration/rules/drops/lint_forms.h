@@ -11,7 +11,7 @@
 
 #include "migration/rules/drops/forms.h"
 #include "migration/rules/drops/tracer.h"
-#include "migration/rules/linter.h"
+#include "migration/rules/linter/linter.h"
 
 namespace syzygy::migration::drop_rule {
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rules/diagnostic.h"
+#include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/source/source.h"
 #include "migration/sql/action.h"
 #include "migration/sql/row_writes.h"

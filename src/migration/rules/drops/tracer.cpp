@@ -5,12 +5,12 @@
 
 #include "base/text.h"
 #include "migration/effects/effects.h"
+#include "migration/rules/common/table_move.h"
 #include "migration/rules/drops/declarations.h"
 #include "migration/rules/drops/flows.h"
 #include "migration/rules/drops/handovers.h"
 #include "migration/rules/drops/holders.h"
 #include "migration/rules/drops/routines.h"
-#include "migration/rules/table_move.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/guarded_fills.h"
 #include "migration/sql/keywords.h"

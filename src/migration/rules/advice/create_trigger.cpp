@@ -1,0 +1,38 @@
+#include "migration/rules/common/messages.h"
+#include "migration/rules/rules.h"
+
+namespace syzygy::migration {
+namespace {
+
+void check_create_trigger(const Action& action, const Subject&, Report& report) {
+  const bool creates = action.is<op::Create>();
+  if (!creates || action.object.kind != ObjectKind::kTrigger) return;
+  report.add("puts " + describe(action.object) + " on " + describe(action.on) +
+             ", which blocks writes briefly and then fires on old code's writes");
+}
+
+}  // namespace
+
+const Rule kCreateTrigger{
+    .id = "create-trigger",
+    .title = "A trigger is added to a table in use",
+    .group = HazardGroup::kBlocks,
+    .severity = Severity::kWarning,
+    .consequence = Consequence::kAdvice,
+    .tables = Tables::kFilled,
+    .triggers = "CREATE TRIGGER, CREATE CONSTRAINT TRIGGER or CREATE OR REPLACE TRIGGER.",
+    .why =
+        "It takes a SHARE ROW EXCLUSIVE lock, so it waits for running writes and blocks new ones. Afterwards the "
+        "trigger also fires on old code's writes.",
+    .safe =
+        "Put it in a short, separate migration with a lock_timeout, and make sure that the trigger accepts everything "
+        "that old code writes.",
+    .claim = Claim{.lock = LockMode::kShareRowExclusive},
+    .fires = {{.sql = "CREATE TRIGGER touched BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION "
+                      "suppress_redundant_updates_trigger()"}},
+    .silent = {{.sql = R"sql(CREATE TABLE parcels (id bigint);
+CREATE TRIGGER touched BEFORE UPDATE ON parcels FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger())sql"}},
+    .check = check_create_trigger,
+};
+
+}  // namespace syzygy::migration

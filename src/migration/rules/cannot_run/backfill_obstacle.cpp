@@ -1,0 +1,100 @@
+#include "migration/rules/cannot_run/backfill_obstacle.h"
+
+#include <algorithm>
+#include <ranges>
+
+#include "migration/rules/common/messages.h"
+#include "migration/rules/rules.h"
+#include "migration/schema/table_indexes.h"
+#include "migration/sql/batch_key.h"
+#include "migration/sql/split_output.h"
+
+namespace syzygy::migration {
+namespace {
+
+// It takes every unique key for usable, because the migrations do not show all that the applier requires of one.
+void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts) {
+  for (const KnownConstraint& one : table.constraints | std::views::values) {
+    const bool is_key = one.kind == ConstraintKind::kPrimaryKey || one.kind == ConstraintKind::kUnique;
+    if (is_key) facts.keys.push_back(one.columns);
+    if (is_key && one.deferrable) facts.checked_late.insert(one.columns.begin(), one.columns.end());
+    if (one.kind == ConstraintKind::kForeignKey && same_object(one.other, table.name)) facts.refers_to_itself = true;
+  }
+  for (const KnownIndex* index : indexes_of(schema, table)) {
+    if (index->unique) facts.keys.push_back(index->columns);
+  }
+}
+
+BatchedTable batched_table(const Subject& subject, const ObjectName& name, const BatchedStatement& statement) {
+  BatchedTable facts;
+  if (subject.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
+  if (const KnownTable* table = subject.schema.find_table(name)) add_keys(subject.schema, *table, facts);
+  for (const KnownTrigger* trigger : subject.triggers.of(name)) {
+    const op::CreateTrigger& events = trigger->definition;
+    const bool fires = statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
+    if (fires && !is_split_helper(trigger->name)) facts.triggers.push_back({trigger->name, trigger->code});
+  }
+  return facts;
+}
+
+// Views are not followed, because the schema does not keep their text.
+std::string obstacle_in_definitions(const Subject& subject, const BatchedStatement& statement,
+                                    const BatchedTable& facts) {
+  DefinitionCheck check(subject.dialect, statement, facts);
+  for (bool indirect = false; !check.is_done(); indirect = true) {
+    const DefinitionCheck::Names names = check.take_names();
+    std::vector<UsedDefinition> used;
+    for (const ObjectName& relation : names.relations) {
+      const bool is_target = same_object({ObjectKind::kTable, relation.schema, relation.name}, statement.table);
+      used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation});
+    }
+    for (const std::string& function : names.functions)
+      used.push_back({function, UsedDefinition::Kind::kFunction, subject.triggers.body_of(function)});
+    for (const UsedDefinition& definition : used) {
+      if (std::string why = check.why_not(definition, indirect); !why.empty()) return why;
+    }
+  }
+  return {};
+}
+
+void check_backfill_obstacle(const Action& action, const Subject& subject, Report& report) {
+  if (!is_backfill(subject) || &action != &subject.analyses[subject.index].actions.front()) return;
+  if (const std::string why = backfill_obstacle(subject); !why.empty()) report.add("cannot run in batches: " + why);
+}
+
+}  // namespace
+
+std::string backfill_obstacle(const Subject& subject) {
+  const auto statement = read_batched(subject.dialect, subject.statement().text);
+  if (!statement || subject.dialect != Dialect::kPostgres) return {};
+  const ObjectName& name = subject.analyses[subject.index].actions.front().object;
+  const BatchedTable facts = batched_table(subject, name, *statement);
+  if (std::string why = why_not_with_any_key(subject.dialect, *statement, facts); !why.empty()) return why;
+  const KnownTable* table = subject.schema.table(name);
+  const bool knows_keys = table != nullptr && table->parent.name.empty() && subject.schema.is_own(name) &&
+                          !subject.schema.assumes_anything();
+  const auto key = choose_key(subject.dialect, *statement, facts,
+                              is_backfill(subject) ? subject.script.backfill->by : std::vector<std::string>{});
+  return knows_keys && !key ? key.error() : obstacle_in_definitions(subject, *statement, facts);
+}
+
+const Rule kBackfillObstacle{
+    .id = "backfill-obstacle",
+    .title = "A backfill cannot run in batches",
+    .group = HazardGroup::kCannotWork,
+    .severity = Severity::kError,
+    .consequence = Consequence::kCannotRun,
+    .tables = Tables::kAny,
+    .triggers =
+        "A statement with -- syzygy:backfill on a table that has no key which stays unchanged, or whose triggers, "
+        "foreign keys or functions make one batch depend on another.",
+    .why = "`syzygy migrate` refuses it when it gets there, after the earlier migrations of the release have run.",
+    .safe =
+        "Do what the message says. If that leaves a plain statement that is too slow, run it from a script, for one "
+        "range of rows at a time.",
+    .fires = {{.sql = "-- syzygy:backfill\nUPDATE customers SET id = id + 1000000"}},
+    .silent = {{.sql = "-- syzygy:backfill\nUPDATE customers SET name = upper(name)"}},
+    .check = check_backfill_obstacle,
+};
+
+}  // namespace syzygy::migration

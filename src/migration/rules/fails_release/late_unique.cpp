@@ -1,0 +1,82 @@
+#include <algorithm>
+
+#include "migration/rules/common/messages.h"
+#include "migration/rules/rules.h"
+#include "migration/schema/table_indexes.h"
+#include "migration/sql/split_output.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool is_conflict_target(ConstraintKind kind) {
+  return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey;
+}
+
+// Whether ON CONFLICT already finds a key with these columns, or did until this migration dropped it.
+bool had_same_key(const Schema& schema, const ObjectName& name, const op::Constraint& key) {
+  const KnownTable* table = schema.find_table(name);
+  if (table == nullptr || key.columns.empty()) return false;
+  const auto serves = [&](const auto& old) {
+    return std::ranges::is_permutation(old.columns, key.columns) && (old.check.empty() || old.check == key.check);
+  };
+  const auto as_constraint = [&](const KnownConstraint* old) { return is_conflict_target(old->kind) && serves(*old); };
+  const auto as_index = [&](const KnownIndex* old) {
+    return old->unique && serves(*old) && (old->computed_from.empty() || old->computed_from == key.computed_from);
+  };
+  return std::ranges::any_of(schema.lived_with(name, "", key.columns), as_constraint) ||
+         std::ranges::any_of(indexes_of(schema, *table), as_index);
+}
+
+void check_late_unique(const Action& action, const Subject& subject, Report& report) {
+  if (!action.is<op::CreateIndex, op::AddConstraint>() || !is_conflict_target(constraint_kind(action))) return;
+  const auto* const constraint = action.as<op::AddConstraint>();
+  if (constraint != nullptr && !constraint->using_index.empty()) return;
+  const ObjectName& table = action.table();
+  const auto& key = action.get<op::Constraint>();
+  if (constraint == nullptr && action.if_exists && subject.schema.exists(action.object)) return;
+  if (subject.schema.kind_of(table) != ObjectKind::kTable || had_same_key(subject.schema, table, key)) return;
+  const auto is_new = [&](const std::string& column) {
+    return subject.schema.use_of_column(table, column) != Use::kInUse;
+  };
+  if (!key.columns.empty() && std::ranges::all_of(key.columns, is_new)) return;
+  if (is_split_block(subject.statement().text) || std::ranges::any_of(key.columns, is_split_helper) ||
+      std::ranges::any_of(key.computed_from, is_split_helper)) {
+    return;
+  }
+  report.add({.message = "adds a unique key " + (key.columns.empty() ? "" : "on " + sql_names(key.columns) + " ") +
+                         "to " + describe(table) +
+                         " after the deployment: until then, ON CONFLICT fails and duplicates are accepted",
+              .holds_after = [table](const Schema& after) { return !after.was_dropped(table); }});
+}
+
+}  // namespace
+
+const Rule kLateUnique{
+    .id = "late-unique",
+    .title = "A unique key is still missing while new code runs",
+    .group = HazardGroup::kBreaksNewCode,
+    .severity = Severity::kNote,
+    .consequence = Consequence::kFailsRelease,
+    .ruling = {.question = "Does new code work without the key?",
+               .instead = "rule out duplicates from old code, and use -- syzygy:stage pre_deploy",
+               .setting = AnsweringSetting::kNewConstraint,
+               .needs_own_answer = true},
+    .when = When::kAfterDeployment,
+    .sqlite = true,
+    .triggers =
+        "A unique index, UNIQUE constraint or primary key on existing columns is added after the deployment, and the "
+        "table had no key on the same columns.",
+    .why =
+        "New code's INSERT ... ON CONFLICT (columns) fails until the key exists. Before the deployment, the key would "
+        "reject old code's duplicates instead. It is only a note, because many releases do not need the key at once.",
+    .safe = R"sql(-- if new code needs the key, and old code writes no duplicates
+-- syzygy:stage pre_deploy)sql",
+    .fires = {{.sql = "CREATE UNIQUE INDEX orders_state_number ON orders (state, number)",
+               .before = "DROP INDEX orders_number",
+               .seen = "INSERT INTO orders (id, number) VALUES (1001, 1) ON CONFLICT (state, number) DO NOTHING"}},
+    .silent = {{.sql = "CREATE INDEX orders_total ON orders (total)"}, {.sql = R"sql(-- syzygy:stage post_deploy
+CREATE UNIQUE INDEX one_number ON orders (number))sql"}},
+    .check = check_late_unique,
+};
+
+}  // namespace syzygy::migration

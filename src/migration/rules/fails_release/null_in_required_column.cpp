@@ -1,0 +1,51 @@
+#include "migration/rules/common/messages.h"
+#include "migration/rules/rules.h"
+#include "migration/source/orm_facts.h"
+
+namespace syzygy::migration {
+namespace {
+
+void check_null_in_required_column(const Action& action, const Subject& subject, Report& report) {
+  const KnownColumn* column = action.is<op::SetNotNull>() ? subject.schema.column(action.object, action.part) : nullptr;
+  if (column == nullptr || column->not_null || subject.is_of_release(column->since)) return;
+  const OrmFacts facts = facts_of(subject.orm);
+  if (facts.rejects_null != RejectsNull::kNever && !facts.rejects_null_in(column->type)) return;
+  report.add("requires " + part_of(action) + " only after the deployment, so new code can still read NULL there" +
+             (facts.rejects_null == RejectsNull::kNever ? "" : ", which fails in " + std::string(facts.name)));
+}
+
+}  // namespace
+
+const Rule kNullInRequiredColumn{
+    .id = "null-in-required-column",
+    .title = "New code can read NULL from a column that its model requires",
+    .group = HazardGroup::kBreaksNewCode,
+    .severity = Severity::kOff,
+    .consequence = Consequence::kFailsRelease,
+    .ruling = {.question = "Will every row have a value in this column when new code starts, including the rows that "
+                           "old code writes?",
+               .instead = "first ship a release that always writes a value and fills the existing rows",
+               .setting = AnsweringSetting::kSeverity,
+               .only_check_stops = true,
+               .changes_model = true,
+               .if_no = "if a row can still have NULL",
+               .if_yes = "if no row can have NULL, or the new model accepts NULL"},
+    .about_meaning = true,
+    .when = When::kAfterDeployment,
+    .despite_stage = true,
+    .triggers =
+        "SET NOT NULL on an existing column after the deployment. syzygy check reports it only in Prisma and Hibernate "
+        "projects.",
+    .why =
+        "Old code can write NULL until it is gone. Prisma fails a query that returns NULL for a required field, and "
+        "Hibernate does so for a field of a primitive type.",
+    .safe = "Write a value in every row in one release, and require the column in the next.",
+    .fires = {{.sql = R"sql(-- syzygy:stage post_deploy
+UPDATE orders SET note = '' WHERE note IS NULL;
+ALTER TABLE orders ALTER COLUMN note SET NOT NULL)sql",
+               .seen = "SELECT attnotnull FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attname = 'note'"}},
+    .silent = {{.sql = "-- syzygy:stage post_deploy\nALTER TABLE orders ALTER COLUMN id SET NOT NULL"}},
+    .check = check_null_in_required_column,
+};
+
+}  // namespace syzygy::migration

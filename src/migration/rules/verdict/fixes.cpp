@@ -1,0 +1,191 @@
+#include "migration/rules/verdict/fixes.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+#include "migration/rules/common/late_changes.h"
+#include "migration/rules/rules.h"
+#include "migration/source/steps.h"
+#include "migration/sql/split_output.h"
+#include "migration/stage/unparsed_blocks.h"
+
+namespace syzygy::migration {
+namespace {
+
+constexpr std::size_t kMarkerQuestionsMax = 3;  // for each stage
+
+Fix fix_for_tool_step() {
+  return edit_fix("replace the code that reads rows with SQL, such as one UPDATE, which split can then divide");
+}
+
+Fix marker_fix(std::string_view condition, Stage stage) {
+  return with_condition(condition,
+                        {Fix::Kind::kMarker, "add to the file", "-- syzygy:stage " + std::string(to_string(stage))});
+}
+
+// The fix that avoids the harm, if there is one.
+std::optional<Fix> safe_fix(const Objection& objection, const Migration& migration, const VerdictOptions& options) {
+  const bool is_tool_step = migration.up.captured.tool_reason.has_value();
+  if (objection.split_has_recipe) return is_tool_step ? fix_for_tool_step() : fix_by_split(objection, options);
+  const bool needs_original = objection.alternative && objection.alternative->kind == Fix::Kind::kSplit &&
+                              migration.step == 0 &&
+                              origin_of(options.dialect, migration.up.text) != FileOrigin::kAuthor;
+  if (needs_original) return edit_fix("restore the original migration, and split it with", objection.alternative->code);
+  return objection.alternative;
+}
+
+std::optional<Fix> project_setting(const Objection& objection) {
+  const AnsweringSetting setting = find_rule(objection.rule)->ruling.setting;
+  if (setting == AnsweringSetting::kNewConstraint)
+    return Fix{Fix::Kind::kSetting, "for every key, under [stages] in syzygy.toml", "new_constraint = \"post_deploy\""};
+  if (setting != AnsweringSetting::kSeverity || objection.consequence == Consequence::kLosesData ||
+      objection.rule == kNewEnumValue.id) {
+    return std::nullopt;
+  }
+  return Fix{Fix::Kind::kSetting, "if always, under [lint.severity] in syzygy.toml",
+             std::string(objection.rule) + " = \"off\""};
+}
+
+// Whether `check` asks it although the file has a marker.
+bool is_later_question(const Objection& objection) {
+  return !objection.answered_by_stage && !objection.stops_split && !objection.question.empty();
+}
+
+// Whether the objection rules out the stage in which it arises.
+bool breaks_release(const Objection& objection) {
+  return !objection.answered_by_stage && !is_later_question(objection);
+}
+
+std::string with_stage(Stage stage, const Objection& objection) {
+  return "With " + std::string(to_string(stage)) + ", line " + std::to_string(objection.shown_place().line) + ": ";
+}
+
+void add_marker_questions(Stage stage, const std::vector<Objection>& objections, std::vector<std::string>& notes) {
+  std::set<std::string> asked;
+  for (const Objection& one : objections) {
+    if (asked.insert(one.question).second && asked.size() <= kMarkerQuestionsMax)
+      notes.push_back(with_stage(stage, one) + (is_later_question(one) ? "check then asks: " : "") + one.question);
+  }
+  if (asked.size() > kMarkerQuestionsMax) notes.back() += " syzygy lint lists more.";
+}
+
+std::string_view when_stage_fits(Stage stage) {
+  return stage == Stage::kPreDeploy ? "if old code works after this migration"
+                                    : "if new code works before this migration";
+}
+
+}  // namespace
+
+Fix fix_by_split(const Objection& objection, const VerdictOptions& options) {
+  if (options.splits_branch) return {Fix::Kind::kCommand, "", "syzygy split"};
+  return split_fix("", std::string(find_rule(objection.rule)->ruling.split_flags.value_or("")));
+}
+
+Fix ignore_fix(const Objection& objection, std::string_view condition) {
+  const std::optional<StepSource>& source = objection.source;
+  const std::string& names = objection.names_in_reason;
+  const std::string answer =
+      std::string(objection.rule) + " because " + (names.empty() ? "" : names + ": ") + std::string(kReasonPlaceholder);
+  const bool has_statement = !source || source->place || source->file == objection.file;
+  return with_condition(
+      condition, has_statement ? Fix{Fix::Kind::kIgnore, "add above it", "-- syzygy:ignore " + answer}
+                               : Fix{Fix::Kind::kIgnore, "add to " + source->file, "-- syzygy:ignore-file " + answer});
+}
+
+void add_fixes(Objection& objection, const Migration& migration, const VerdictOptions& options, bool offers_marker) {
+  std::vector<Fix>& fixes = objection.fixes;
+  const bool asks = !objection.question.empty();
+  const Fix explain{Fix::Kind::kCommand, "follow the steps in", "syzygy explain " + std::string(objection.rule)};
+  const Fix safe = safe_fix(objection, migration, options).value_or(explain);
+  const Ruling& ruling = find_rule(objection.rule)->ruling;
+  fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
+  if (objection.archive) fixes.push_back(*objection.archive);
+  if (!asks) {
+    const Consequence consequence = objection.consequence;
+    fixes.push_back(ignore_fix(objection, consequence == Consequence::kBlocksTable ? "if the lock is acceptable"
+                                          : consequence == Consequence::kCannotRun ? "if it runs nevertheless"
+                                                                                   : "if no running code is affected"));
+    return;
+  }
+  fixes.push_back(offers_marker && objection.answered_by_stage ? marker_fix(ruling.if_yes, objection.stage)
+                                                               : ignore_fix(objection, ruling.if_yes));
+  state_late_effects(options.dialect, migration.up, {&fixes.back(), 1});
+  if (auto setting = project_setting(objection)) fixes.push_back(std::move(*setting));
+}
+
+MarkerAdvice marker_advice(const ByStage& outcomes) {
+  MarkerAdvice advice;
+  std::vector<std::string> breaks;
+  for (const auto& [stage, objections] : outcomes) {
+    if (const auto broken = std::ranges::find_if(objections, breaks_release); broken != objections.end()) {
+      breaks.push_back(with_stage(stage, *broken) + broken->problem);
+      continue;
+    }
+    const bool answers_nothing = std::ranges::all_of(objections, is_later_question);
+    advice.fixes.push_back(marker_fix(answers_nothing ? when_stage_fits(stage) : "if each answer below is yes", stage));
+    add_marker_questions(stage, objections, advice.notes);
+  }
+  if (advice.fixes.empty()) advice.notes = std::move(breaks);
+  return advice;
+}
+
+Objection stage_objection(const Migration& migration, const Error& unknown, const ByStage& outcomes,
+                          const VerdictOptions& options) {
+  const Diagnostic plain = diagnostic_of(unknown);
+  Objection objection;
+  objection.consequence = kStageAmbiguous.consequence;
+  objection.answer = ReleaseAnswer::kNeedsDecision;
+  objection.answered_by_stage = objection.stops_split = true;
+  objection.rule = kStageAmbiguous.id;
+  objection.id = migration.id;
+  objection.file = migration.up.path;
+  objection.place = plain.place.value_or(Place{migration.up.first_line, 1});
+  objection.problem = metadata_of(unknown, "summary");
+  if (objection.problem.empty()) {  // syzygy.toml causes it
+    objection.problem = plain.problem;
+    return objection;
+  }
+  const bool is_tool_step = migration.up.captured.tool_reason.has_value();
+  MarkerAdvice& markers = objection.markers = marker_advice(outcomes);
+  state_late_effects(options.dialect, migration.up, markers.fixes);
+  if (markers.fixes.empty()) {
+    markers.fixes.push_back(is_tool_step ? fix_for_tool_step()
+                                         : edit_fix("neither stage suits the whole file, so divide it into several"));
+  } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
+    markers.fixes.push_back(
+        {Fix::Kind::kSetting, "for all such statements, set " + setting + " to a stage, with the effects above"});
+  }
+  const bool is_mixed = unknown.metadata.contains("pre_deploy") || unknown.metadata.contains("post_deploy");
+  if (is_tool_step || migration.repeatable || (!is_mixed && markers.notes.empty())) {
+    objection.fixes = markers.fixes;
+    objection.notes = markers.notes;
+  } else {
+    objection.fixes = {fix_by_split(objection, options)};
+    for (const auto& [stage, objections] : outcomes) {
+      if (objections.empty()) objection.fixes.push_back(marker_fix(when_stage_fits(stage), stage));
+    }
+    state_late_effects(options.dialect, migration.up, objection.fixes);
+  }
+  if (options.dialect != Dialect::kPostgres) return objection;
+  for (const std::string& block : unparsed_blocks(migration.up)) {
+    objection.notes.push_back(block);
+    markers.notes.push_back(block);
+  }
+  return objection;
+}
+
+Diagnostic diagnostic_of(const Objection& objection) {
+  const std::optional<StepSource>& source = objection.source;
+  return {.file = objection.shown_file(),
+          .place = objection.shown_place(),
+          .problem = objection.problem,
+          .rule = std::string(objection.rule),
+          .statement = source && source->place ? source->statement : objection.statement,
+          .question = objection.question,
+          .fixes = objection.fixes,
+          .notes = objection.notes,
+          .split_command = source ? source->split_command : ""};
+}
+
+}  // namespace syzygy::migration

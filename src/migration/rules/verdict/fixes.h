@@ -1,0 +1,31 @@
+// fixes.h - what an author can do about each objection of the verdict. The commands only print the result. Pure.
+#pragma once
+
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "migration/rules/verdict/verdict.h"
+
+namespace syzygy::migration {
+
+// What a migration's objections would be in each stage.
+using ByStage = std::map<Stage, std::vector<Objection>>;
+
+// Sets Objection::fixes. `offers_marker`: a marker would answer nothing but objections of this kind.
+void add_fixes(Objection& objection, const Migration& migration, const VerdictOptions& options, bool offers_marker);
+
+// For an objection that `split` settles.
+Fix fix_by_split(const Objection& objection, const VerdictOptions& options);
+// The comment that waives it. `condition` says when that is right: "if so".
+Fix ignore_fix(const Objection& objection, std::string_view condition);
+
+MarkerAdvice marker_advice(const ByStage& outcomes);
+
+// REQUIRES: `unknown` is the question of the migration's stage decision.
+Objection stage_objection(const Migration& migration, const Error& unknown, const ByStage& outcomes,
+                          const VerdictOptions& options);
+
+Diagnostic diagnostic_of(const Objection& objection);
+
+}  // namespace syzygy::migration
