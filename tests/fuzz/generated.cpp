@@ -1,7 +1,7 @@
 // The readers of SQL that split generates, and the analysis of the expressions in it.
 #include <string_view>
 
-#include "migration/rewrite/conversion.h"
+#include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"

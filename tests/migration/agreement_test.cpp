@@ -13,9 +13,9 @@
 
 #include "base/sha256.h"
 #include "migration/plan/plan.h"
-#include "migration/rewrite/layout.h"
-#include "migration/rewrite/own_transactions.h"
+#include "migration/rewrite/choose/own_transactions.h"
 #include "migration/rewrite/split.h"
+#include "migration/rewrite/write/layout.h"
 #include "migration/rules/linter/linter.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"

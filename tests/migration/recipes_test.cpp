@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "migration/rewrite/conversion.h"
 #include "migration/rewrite/split.h"
+#include "migration/rewrite/sql/conversion.h"
 #include "migration/schema/replay.h"
 
 namespace syzygy::migration {

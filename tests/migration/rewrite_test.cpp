@@ -9,10 +9,10 @@
 #include <string>
 
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/chunks.h"
-#include "migration/rewrite/deparse.h"
+#include "migration/rewrite/choose/chunks.h"
 #include "migration/rewrite/split.h"
-#include "migration/rewrite/staged_write.h"
+#include "migration/rewrite/sql/deparse.h"
+#include "migration/rewrite/write/staged_write.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"

@@ -9,7 +9,7 @@
 
 #include "base/sha256.h"
 #include "migration/plan/plan.h"
-#include "migration/rewrite/steps_layout.h"
+#include "migration/rewrite/write/steps_layout.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/source/steps_folding.h"

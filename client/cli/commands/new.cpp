@@ -7,7 +7,7 @@
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
-#include "migration/rewrite/staged_write.h"
+#include "migration/rewrite/write/staged_write.h"
 #include "migration/source/formats.h"
 #include "migration/source/new_migration.h"
 #include "workflow/project.h"

@@ -15,7 +15,7 @@
 #include "client/cli/output/question.h"
 #include "client/cli/output/terminal.h"
 #include "client/cli/run/process_exit.h"
-#include "migration/rewrite/staged_write.h"
+#include "migration/rewrite/write/staged_write.h"
 #include "migration/source/steps_folding.h"
 #include "migration/source/text.h"
 #include "workflow/check/git.h"

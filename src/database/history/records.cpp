@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "migration/rewrite/lineage.h"
+#include "migration/rewrite/write/lineage.h"
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"
 

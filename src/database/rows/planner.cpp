@@ -10,7 +10,7 @@
 
 #include "base/join.h"
 #include "db/quote.h"
-#include "migration/rewrite/preconditions.h"
+#include "migration/rewrite/sql/preconditions.h"
 #include "migration/rules/common/lossy_reverse.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/linter/ignore.h"

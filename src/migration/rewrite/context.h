@@ -15,11 +15,11 @@
 #include <vector>
 
 #include "base/result.h"
-#include "migration/rewrite/deparse.h"
+#include "migration/rewrite/choose/removed_statements.h"
 #include "migration/rewrite/piece.h"
-#include "migration/rewrite/refusal.h"
-#include "migration/rewrite/removed_statements.h"
+#include "migration/rewrite/questions/refusal.h"
 #include "migration/rewrite/split.h"
+#include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
 #include "migration/stage/stage.h"

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "migration/rewrite/chunks.h"
+#include "migration/rewrite/choose/chunks.h"
+#include "migration/rewrite/choose/removed_statements.h"
 #include "migration/rewrite/piece.h"
-#include "migration/rewrite/refusal.h"
-#include "migration/rewrite/removed_statements.h"
+#include "migration/rewrite/questions/refusal.h"
 #include "migration/rewrite/split.h"
 
 namespace syzygy::migration {

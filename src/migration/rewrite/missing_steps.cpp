@@ -3,7 +3,7 @@
 #include <set>
 
 #include "migration/rewrite/split.h"
-#include "migration/rewrite/steps_layout.h"
+#include "migration/rewrite/write/steps_layout.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"

@@ -14,8 +14,8 @@
 
 #include "base/plan.h"
 #include "migration/plan/footprint.h"
-#include "migration/rewrite/fill_answers.h"
 #include "migration/rewrite/purpose.h"
+#include "migration/rewrite/questions/fill_answers.h"
 #include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/analysis.h"

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "migration/rewrite/fill_answers.h"
+#include "migration/rewrite/choose/unreleased.h"
 #include "migration/rewrite/purpose.h"
-#include "migration/rewrite/unreleased.h"
+#include "migration/rewrite/questions/fill_answers.h"
 #include "migration/schema/schema.h"
 #include "migration/source/orm.h"
 #include "migration/source/source.h"
@@ -55,7 +55,7 @@ struct SplitOptions {
   std::span<const Migration> later = {};  // what they drop is not kept current
   bool record_stage = false;              // write `unclear` into a file that needs no change, if that is its stage
   bool allow_published = false;           // a published table may get a helper column, which its subscribers then need
-  std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See answers.h
+  std::map<std::size_t, LineAnswer> answers = {};  // by line; they take precedence over `unclear`. See stage_answers.h
   bool writes_steps = false;                       // the parts go into a steps file, not into migrations of their own
   bool keeps_single_step = false;                  // a migration that needs no change becomes one part, not none
   std::vector<Reverse> reverses = {};

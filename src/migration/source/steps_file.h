@@ -37,8 +37,8 @@ struct GeneratedStep {
   Undo undo;
 };
 
-// The tables that the steps were written for (rewrite/steps_binding.h). It is a comment in the header, which released
-// clients ignore and no step's checksum covers:
+// The tables that the steps were written for (rewrite/write/steps_binding.h). It is a comment in the header, which
+// released clients ignore and no step's checksum covers:
 //
 //   -- Tables: DIGEST after DIGEST [and a database]
 struct StepsBinding {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/escaping.h"
-#include "migration/rewrite/steps_binding.h"
+#include "migration/rewrite/write/steps_binding.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"

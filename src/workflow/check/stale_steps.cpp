@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/shell.h"
-#include "migration/rewrite/steps_binding.h"
+#include "migration/rewrite/write/steps_binding.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/rewrite/layout.h"
+#include "migration/rewrite/write/layout.h"
 #include "workflow/check/problem.h"
 #include "workflow/edit/split_answers.h"
 #include "workflow/failure.h"

@@ -11,9 +11,9 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "base/text.h"
-#include "migration/rewrite/answers.h"
-#include "migration/rewrite/reverses.h"
-#include "migration/rewrite/steps_binding.h"
+#include "migration/rewrite/questions/stage_answers.h"
+#include "migration/rewrite/sql/reverse_expressions.h"
+#include "migration/rewrite/write/steps_binding.h"
 #include "migration/sql/split_output.h"
 #include "workflow/project.h"
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/text.h"
-#include "migration/rewrite/answers.h"
-#include "migration/rewrite/refusals.h"
-#include "migration/rewrite/steps_binding.h"
-#include "migration/rewrite/steps_layout.h"
+#include "migration/rewrite/questions/further_questions.h"
+#include "migration/rewrite/questions/stage_answers.h"
+#include "migration/rewrite/write/steps_binding.h"
+#include "migration/rewrite/write/steps_layout.h"
 #include "migration/source/project_orm.h"
 #include "migration/source/text.h"
 #include "migration/sql/white_space.h"

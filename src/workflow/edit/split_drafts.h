@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "migration/rewrite/layout.h"
-#include "migration/rewrite/split_verdict.h"
+#include "migration/rewrite/questions/split_verdict.h"
+#include "migration/rewrite/write/layout.h"
 #include "workflow/check/problem.h"
 #include "workflow/edit/schema_before.h"
 #include "workflow/edit/split_answers.h"

@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "base/text.h"
 #include "capture/source_binding.h"
-#include "migration/rewrite/staged_write.h"
+#include "migration/rewrite/write/staged_write.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/detect.h"
 #include "migration/source/drizzle.h"

@@ -5,7 +5,7 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
-#include "migration/rewrite/assumed_unused.h"
+#include "migration/rewrite/choose/assumed_unused.h"
 #include "migration/source/step_identity.h"
 #include "migration/source/steps.h"
 

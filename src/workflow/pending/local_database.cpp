@@ -8,7 +8,7 @@
 #include "base/join.h"
 #include "db/postgres/create_database.h"
 #include "migration/plan/single_step.h"
-#include "migration/rewrite/lineage.h"
+#include "migration/rewrite/write/lineage.h"
 
 namespace syzygy::workflow {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "migration/rewrite/missing_steps.h"
-#include "migration/rewrite/steps_binding.h"
+#include "migration/rewrite/write/steps_binding.h"
 #include "migration/source/steps.h"
 #include "workflow/project.h"
 

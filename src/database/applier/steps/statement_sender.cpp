@@ -6,7 +6,7 @@
 #include "applier/repeat.h"
 #include "applier/row_access.h"
 #include "applier/statements.h"
-#include "migration/rewrite/swap.h"
+#include "migration/rewrite/sql/swap.h"
 
 namespace syzygy::applier {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "migration/rewrite/bridge.h"
-#include "migration/rewrite/conversion.h"
+#include "migration/rewrite/sql/bridge.h"
+#include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy::db {

@@ -5,7 +5,7 @@
 #include <cstdlib>
 
 #include "db/postgres/message.h"
-#include "migration/rewrite/bridge.h"
+#include "migration/rewrite/sql/bridge.h"
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy::db {

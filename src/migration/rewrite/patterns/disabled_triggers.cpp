@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/rewrite/preconditions.h"
+#include "migration/rewrite/sql/preconditions.h"
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy::migration {

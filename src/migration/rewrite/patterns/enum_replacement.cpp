@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/join.h"
-#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/replay.h"
 #include "migration/sql/edits.h"
 

@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/types.h"
 
 namespace syzygy::migration {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "migration/rewrite/restate.h"
+#include "migration/rewrite/choose/restate.h"
 
 namespace syzygy::migration {
 

@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
-#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
+#include "migration/rewrite/sql/deparse.h"
 #include "migration/sql/column_substitution.h"
 #include "migration/sql/keywords.h"
 

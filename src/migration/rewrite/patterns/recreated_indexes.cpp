@@ -5,8 +5,8 @@
 #include <optional>
 #include <span>
 
-#include "migration/rewrite/deparse.h"
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/generated/pattern.h"

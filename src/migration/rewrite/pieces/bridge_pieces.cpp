@@ -10,7 +10,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/keywords.h"

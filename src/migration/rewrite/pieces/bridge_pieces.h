@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "migration/rewrite/bridge.h"
 #include "migration/rewrite/context.h"
-#include "migration/rewrite/preconditions.h"
+#include "migration/rewrite/sql/bridge.h"
+#include "migration/rewrite/sql/preconditions.h"
 #include "migration/sql/generated/backfill.h"
 
 namespace syzygy::migration::recipes {

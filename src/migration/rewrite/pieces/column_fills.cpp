@@ -9,7 +9,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/derived_pieces.h"
 #include "migration/rewrite/pieces/moved_pieces.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/fails_release/stale_fill.h"
 #include "migration/schema/types.h"

@@ -2,8 +2,8 @@
 
 #include "base/name.h"
 #include "base/shell.h"
-#include "migration/rewrite/conversion.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
+#include "migration/rewrite/sql/conversion.h"
 
 namespace syzygy::migration::recipes {
 

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 
 namespace syzygy::migration::recipes {
 

@@ -10,7 +10,7 @@
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
 

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "migration/rewrite/bridge.h"
 #include "migration/rewrite/context.h"
-#include "migration/rewrite/conversion.h"
-#include "migration/rewrite/preconditions.h"
+#include "migration/rewrite/sql/bridge.h"
+#include "migration/rewrite/sql/conversion.h"
+#include "migration/rewrite/sql/preconditions.h"
 
 namespace syzygy::migration::recipes {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "migration/rewrite/context.h"
-#include "migration/rewrite/swap.h"
+#include "migration/rewrite/sql/swap.h"
 
 namespace syzygy::migration::recipes {
 

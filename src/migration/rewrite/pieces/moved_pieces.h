@@ -5,7 +5,7 @@
 #include <string>
 
 #include "migration/rewrite/context.h"
-#include "migration/rewrite/conversion.h"
+#include "migration/rewrite/sql/conversion.h"
 
 namespace syzygy::migration::recipes {
 

@@ -6,7 +6,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 
 namespace syzygy::migration::recipes {
 namespace {

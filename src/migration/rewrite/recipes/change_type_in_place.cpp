@@ -5,7 +5,7 @@
 
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/type_family.h"
 #include "migration/schema/types.h"
 

@@ -11,7 +11,7 @@
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/fails_release/broad_cleanup.h"
 #include "migration/sql/keywords.h"

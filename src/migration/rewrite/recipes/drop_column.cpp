@@ -5,10 +5,10 @@
 #include <ranges>
 #include <utility>
 
-#include "migration/rewrite/bridge.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
+#include "migration/rewrite/sql/bridge.h"
 #include "migration/source/orm_facts.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"

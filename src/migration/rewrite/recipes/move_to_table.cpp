@@ -5,8 +5,8 @@
 #include "base/join.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
-#include "migration/rewrite/table_bridge.h"
+#include "migration/rewrite/sql/action_undo.h"
+#include "migration/rewrite/sql/table_bridge.h"
 #include "migration/rules/drops/declarations.h"
 #include "migration/sql/split_output.h"
 

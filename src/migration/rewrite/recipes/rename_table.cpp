@@ -3,7 +3,7 @@
 
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/rewrite/reversal.h"
+#include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/source/orm_facts.h"
 

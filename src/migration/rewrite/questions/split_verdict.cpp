@@ -1,0 +1,192 @@
+#include "migration/rewrite/questions/split_verdict.h"
+
+#include <algorithm>
+
+#include "migration/rewrite/questions/refusal.h"
+#include "migration/rules/common/late_changes.h"
+#include "migration/rules/linter/step_origins.h"
+#include "migration/rules/rules.h"
+#include "migration/rules/verdict/fixes.h"
+#include "migration/source/steps.h"
+
+namespace syzygy::migration {
+namespace {
+
+// The original statement of an objection, which may be about a file that does not exist yet.
+class StatementOrigins {
+ public:
+  StatementOrigins(Dialect dialect, const Migration& original, std::span<const SplitSource> sources)
+      : unknown_{"", {original.up.first_line, 1}} {
+    const auto add = [&](const Statement& statement, Place place, bool is_movable_key) {
+      by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax),
+                              SplitSource{"", place, is_movable_key});
+    };
+    for (const SplitSource& source : sources) {
+      for (const Statement& one : split_statements(dialect, source.sql, "").value_or(std::vector<Statement>{}))
+        add(one, source.place, source.is_movable_key);
+    }
+    for (const Statement& one : statements_of(dialect, original.up).value_or(std::vector<Statement>{}))
+      add(one, one.place, false);
+  }
+
+  [[nodiscard]] const SplitSource& of(const Objection& objection) const {
+    const auto found = by_excerpt_.find(objection.statement);
+    return found != by_excerpt_.end() ? found->second : unknown_;
+  }
+  [[nodiscard]] bool is_unknown(const Objection& objection) const { return &of(objection) == &unknown_; }
+
+ private:
+  SplitSource unknown_;
+  std::map<std::string, SplitSource> by_excerpt_;
+};
+
+bool is_settled(const Objection& objection, std::size_t line, const SplitOptions& options) {
+  if (!objection.answered_in_header) return false;
+  const bool needs_own = find_rule(objection.rule)->ruling.needs_own_answer;
+  const auto answer = options.answers.find(line);
+  if (answer == options.answers.end())
+    return options.answers.empty() || (options.unclear == objection.stage && !needs_own);
+  return answer->second.stage == objection.stage && (answer->second.settles_keys || !needs_own);
+}
+
+// `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
+// needed for another. `flag` precedes a stage that answers only this one.
+std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
+                                    const std::string& flag) {
+  std::optional<Fix> change = objection.alternative;
+  if (!answer && objection.rule == kLateUnique.id && source.is_movable_key)
+    change = split_fix("and old code writes no duplicates", flag + "pre_deploy");
+  if (!answer && objection.rule == kRejectingTrigger.id) change = split_fix("", flag + "post_deploy");
+  std::vector<Fix> fixes;
+  const Ruling& ruling = find_rule(objection.rule)->ruling;
+  if (change) fixes.push_back(with_condition(ruling.if_no, *change));
+  if (objection.archive) fixes.push_back(*objection.archive);
+  fixes.push_back(answer || !objection.answered_by_stage
+                      ? ignore_fix(objection, ruling.if_yes)
+                      : split_fix(std::string(ruling.if_yes), flag + std::string(to_string(objection.stage))));
+  return fixes;
+}
+
+// It must not send its reader back to split. `by_line`: --stage without a line is taken, or would answer more.
+Objection about_original(Objection objection, const Migration& original, const SplitSource& source,
+                         const SplitOptions& options, bool by_line) {
+  objection.file = original.up.path;
+  objection.source.reset();
+  if (objection.rule == kStageAmbiguous.id) {
+    if (objection.markers.fixes.empty()) return objection;
+    objection.fixes = objection.markers.fixes;
+    objection.notes = objection.markers.notes;
+    return objection;
+  }
+  objection.place = source.place;
+  auto written = statements_of(options.dialect, original.up).value_or(std::vector<Statement>{});
+  std::erase_if(written, [&](const Statement& one) { return one.place != source.place; });
+  if (!written.empty())
+    objection.statement = excerpt(options.dialect, written.back().text, kObjectionStatementBytesMax);
+  if (objection.answer == ReleaseAnswer::kNeedsDecision) {
+    std::optional<Stage> answer = options.answers.empty() ? options.unclear : std::nullopt;
+    if (const auto own = options.answers.find(source.place.line); own != options.answers.end())
+      answer = own->second.stage;
+    if (!answer) answer = original.up.stage;
+    if (objection.comes_first()) answer = objection.stage;
+    objection.fixes = fixes_for_question(objection, source, answer,
+                                         "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
+    state_late_effects(options.dialect, written, objection.fixes);
+    if (answer && answer != objection.stage) {
+      objection.notes.push_back("The statement stays " + std::string(to_string(objection.stage)) +
+                                ", although the given stage is " + std::string(to_string(*answer)) + ".");
+    }
+    return objection;
+  }
+  objection.fixes = {ignore_fix(objection, "if no running code is affected")};
+  if (objection.alternative) objection.fixes.insert(objection.fixes.begin(), *objection.alternative);
+  if (objection.split_has_recipe) objection.notes.emplace_back("Split has no recipe for this form.");
+  return objection;
+}
+
+// For an objection to a block, whose text has changed since it was a piece.
+void locate_in_original(Dialect dialect, const Migration& original, const Migration& generated, Place place,
+                        Objection& objection) {
+  Finding finding;
+  finding.rule = find_rule(objection.rule);
+  finding.place = place;
+  StepOrigins(dialect, original).trace(generated, finding);
+  if (!finding.origin) return;
+  objection.place = finding.origin->place;
+  objection.statement = excerpt(dialect, finding.origin->text, kObjectionStatementBytesMax);
+}
+
+}  // namespace
+
+std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
+                                  const SplitOptions& options, const ProjectVerdict& project) {
+  std::vector<bool> pending;
+  pending.reserve(directory.size());
+  for (const Migration& migration : directory) pending.push_back(&migration == &original);
+  const VerdictOptions judged{.dialect = options.dialect,
+                              .stages = options.stages,
+                              .severities = project.severities,
+                              .released_with = project.released_with};
+  std::vector<Diagnostic> losses;
+  for (const Objection& objection : judge_release(directory, pending, judged).objections) {
+    if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(diagnostic_of(objection));
+  }
+  return losses;
+}
+
+void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
+                          const SplitOptions& options, const ProjectVerdict& project) {
+  if (std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) == 0) return;
+  if (!original.up.stage) {
+    MarkerAdvice markers =
+        markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
+                    {.dialect = options.dialect, .stages = options.stages, .severities = project.severities});
+    state_late_effects(options.dialect, original.up, markers.fixes);
+    for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
+    diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
+  }
+  if (diagnostic.fixes.empty()) diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
+}
+
+SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,
+                         const std::set<std::string>& files, std::span<const SplitSource> sources,
+                         const SplitOptions& options, const ProjectVerdict& project) {
+  std::vector<bool> pending;
+  pending.reserve(directory.size());
+  for (const Migration& migration : directory)
+    pending.push_back(files.contains(migration.up.path) ||
+                      options.unreleased.paths.contains(original_of(migration).up.path));
+  // A marker in the original has answered every question.
+  const VerdictOptions judged{.dialect = options.dialect,
+                              .stages = options.stages,
+                              .list_answered = !original.up.stage.has_value(),
+                              .blocking = !options.organize,
+                              .severities = project.severities,
+                              .released_with = project.released_with};
+  std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
+  std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });
+  const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);
+  std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
+  SplitVerdict verdict;
+  for (const Objection& objection : objections) {
+    if (objection.stops_split && objection.answered_by_stage && objection.rule != kStageAmbiguous.id)
+      verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
+  }
+  const bool by_line = verdict.questions.size() > 1 || !options.answers.empty();
+  for (const Objection& objection : objections) {
+    const bool is_authors = (options.organize || objection.staged_by_author) && !objection.comes_first();
+    if (is_authors || !objection.stops_split) {
+      verdict.notes.push_back(diagnostic_of(objection));
+      continue;
+    }
+    Objection refusal = about_original(objection, original, origins.of(objection), options, by_line);
+    // The comment that answers it has an effect only above the right statement.
+    if (objection.comes_first() && origins.is_unknown(objection))
+      locate_in_original(options.dialect, original, directory[objection.migration], objection.place, refusal);
+    verdict.refusals.push_back(diagnostic_of(refusal));
+    verdict.only_asks = verdict.only_asks && objection.answered_by_stage;
+  }
+  return verdict;
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,527 @@
+#include "migration/rewrite/schedule/schedule.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+#include "migration/rules/common/messages.h"
+#include "migration/sql/keywords.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool must_precede(const Piece& earlier, const Piece& later) {
+  return !why_in_order(earlier.footprint, later.footprint).empty();
+}
+
+// COMMENT, ALTER CONSTRAINT, SET STORAGE and the like do not say which part of a table they need, so they follow
+// everything that the migration has done to that table.
+bool annotates(const Piece& piece, const Piece& earlier) {
+  const bool is_annotation =
+      std::ranges::all_of(piece.analysis.actions, [](const Action& action) { return action.is<op::Adjust>(); });
+  if (!piece.neutral() || !is_annotation) return false;
+  return std::ranges::any_of(piece.analysis.names, [&](const ObjectName& name) {
+    return is_relation(name.kind) && std::ranges::any_of(earlier.analysis.actions, [&](const Action& action) {
+             const bool its_index = name.kind == ObjectKind::kIndex && action.part == name.name;
+             return its_index || same_object(action.object, name) || same_object(action.on, name);
+           });
+  });
+}
+
+template <class Kind>
+bool does_to(const Piece& piece, const Action& subject) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    return action.is<Kind>() && action.part == subject.part && same_object(action.object, subject.object);
+  });
+}
+
+bool changes_rows(const Piece& piece) {
+  return std::ranges::any_of(piece.analysis.actions,
+                             [](const Action& action) { return action.is<op::Write, op::Truncate>(); });
+}
+
+bool is_key(const Action& action) {
+  return constraint_kind(action) == ConstraintKind::kUnique || constraint_kind(action) == ConstraintKind::kPrimaryKey;
+}
+
+// Constraints can be added in any order, unless the earlier one is a key or the later one a primary key.
+bool commute(const Piece& earlier, const Piece& later) {
+  const auto restricts = [](const Action& action) { return action.is<op::AddConstraint, op::SetNotNull>(); };
+  return std::ranges::all_of(earlier.analysis.actions,
+                             [&](const Action& action) {
+                               return !is_key(action) && (restricts(action) || action.is<op::ValidateConstraint>());
+                             }) &&
+         std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
+           return restricts(action) && constraint_kind(action) != ConstraintKind::kPrimaryKey;
+         });
+}
+
+// A unique constraint on a computed column need not wait for the verification, the triggers' end or the final default.
+bool is_indifferent_to_bridge(const Piece& earlier, const Piece& later) {
+  const auto is_unique = [](const Action& action) {
+    return action.is<op::AddConstraint>() && constraint_kind(action) == ConstraintKind::kUnique;
+  };
+  const auto sets_default = [](const Action& action) { return action.is<op::SetDefault, op::DropDefault>(); };
+  // The end of a rename drops the copy that its triggers wrote, and would take the constraint with it.
+  const bool drops_only_helper =
+      earlier.is(Piece::Role::kEndsBridge) && std::ranges::count(earlier.bridged, earlier.subject().part) == 0;
+  const bool is_of_bridge =
+      earlier.subject().is<op::AddColumn>() && (earlier.kind == StepKind::kVerify || drops_only_helper);
+  return earlier.stage != later.stage && std::ranges::all_of(later.analysis.actions, is_unique) &&
+         (is_of_bridge || std::ranges::all_of(earlier.analysis.actions, sets_default));
+}
+
+// The order of two unique indexes matters only to a foreign key, which binds to the oldest one on its columns.
+bool index_other_columns(const Action& earlier, const Action& later) {
+  return earlier.is<op::CreateIndex>() && later.is<op::CreateIndex>() && earlier.object.name != later.object.name &&
+         !std::ranges::is_permutation(columns_of(earlier), columns_of(later));
+}
+
+bool is_indifferent_to_types(const Piece& piece) {
+  return std::ranges::all_of(piece.analysis.actions, [&](const Action& action) {
+    if (drops(action, ObjectKind::kView)) return !piece.delayed();
+    return drops(action, ObjectKind::kIndex) ||
+           action.is<op::SetNotNull, op::DropDefault, op::AddConstraint, op::ValidateConstraint, op::DropConstraint>();
+  });
+}
+
+// What succeeds with a column's NOT NULL also succeeds without it. Only the column's own swap expects to find it.
+bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
+  const Action& first = earlier.analysis.actions.front();
+  const bool only_writes = std::ranges::all_of(earlier.analysis.actions, &Action::is<op::Write>);
+  return (only_writes || earlier.is(Piece::Role::kSwaps)) &&
+         std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
+           return action.is<op::DropNotNull>() && (only_writes || action.part != first.part);
+         });
+}
+
+// Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL.
+bool keeps_nulls(const Piece& earlier, const Piece& later) {
+  return (earlier.is(Piece::Role::kProvesNotNull) ||
+          std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>)) &&
+         std::ranges::all_of(later.analysis.actions, [](const Action& action) {
+           const auto* const changed = action.as<op::AlterColumnType>();
+           return changed != nullptr ? !changed->converts : action.is<op::SetDefault, op::DropDefault>();
+         });
+}
+
+// New code's inserts need DROP NOT NULL before the backup of that column runs (late_archives.h).
+bool drops_not_null_after_backup(const Piece& earlier, const Piece& later, const Schema& before) {
+  const auto is_of_backup = [&](const Action& action) {
+    return action.is<op::Lock>() || (action.is<op::CreateTable, op::Insert>() && !before.exists(action.object));
+  };
+  return earlier.stage != later.stage && !later.principal() &&
+         std::ranges::all_of(later.analysis.actions, &Action::is<op::DropNotNull>) &&
+         std::ranges::all_of(earlier.analysis.actions, is_of_backup);
+}
+
+// DROP NOT NULL needs only a primary key to be gone.
+bool drops_not_null_after_constraint(const Piece& earlier, const Piece& later, const Schema& before) {
+  const Action& drop = earlier.subject();
+  const KnownConstraint* dropped = drop.is<op::DropConstraint>() ? before.constraint(drop.object, drop.part) : nullptr;
+  return dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !drop.cascade &&
+         earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
+         later.subject().is<op::DropNotNull>();
+}
+
+// A cleanup does not need an earlier statement's constraints, or the absence of a foreign key that is added again.
+bool is_needless_for_cleanup(const Piece& earlier, const Schema& before) {
+  return earlier.kind == StepKind::kVerify || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
+           if (!action.is<op::DropConstraint>())
+             return action.is<op::SetNotNull, op::AddConstraint, op::ValidateConstraint, op::RenameConstraint,
+                              op::CreateIndex>();
+           const KnownConstraint* dropped = before.constraint(action.object, action.part);
+           return earlier.delayed() && dropped != nullptr && dropped->kind == ConstraintKind::kForeignKey;
+         });
+}
+
+// A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
+bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
+  const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
+  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
+    return references(action) || std::ranges::any_of(parts_of(action), references);
+  });
+}
+
+void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
+  for (Piece& drop : pieces) {
+    const Action& dropped = drop.analysis.actions.front();
+    const KnownIndex* index = dropped.is<op::Drop>() ? before.index(dropped.object) : nullptr;
+    if (index == nullptr || !index->unique) continue;
+    const auto replaces = [&](const Action& action) {
+      return is_key(action) && same_object(action.table(), index->table) &&
+             std::ranges::is_permutation(columns_of(action), index->columns);
+    };
+    for (const Piece& piece : pieces) {
+      if (std::ranges::any_of(piece.analysis.actions, replaces)) drop.replaces_key_of = index->table;
+    }
+  }
+}
+
+bool defines_routine(const Action& action) { return action.is<op::CreateRoutine>(); }
+
+void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
+  const auto retires = [&](const Action& drop) {
+    const bool plain = drop.is<op::Drop>() && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
+    const Routine* old = plain && !signature_of(drop).empty() ? before.routine(drop) : nullptr;
+    if (old == nullptr) return false;
+    const auto stays_in_its_way = [&](const auto& entry) {
+      return &entry.second != old && entry.second.shares_calls_with(*old);
+    };
+    const auto comes_in_its_way = [&](const Action& made) {
+      return defines_routine(made) && same_object(made.object, drop.object) &&
+             Routine(made.get<op::CreateRoutine>()).shares_calls_with(*old);
+    };
+    return std::ranges::none_of(before.overloads_of(drop.object), stays_in_its_way) &&
+           std::ranges::none_of(pieces, [&](const Piece& piece) {
+             return std::ranges::any_of(piece.analysis.actions, comes_in_its_way);
+           });
+  };
+  for (Piece& piece : pieces) {
+    if (std::ranges::all_of(piece.analysis.actions, retires)) piece.role = Piece::Role::kRetiresOverload;
+  }
+}
+
+// Whether the action removes something that code can only use by naming it.
+bool removes_name(const Action& action) {
+  const ObjectKind kind = action.object.kind;
+  return action.is<op::DropColumn>() || (action.is<op::Drop>() && is_relation(kind) && kind != ObjectKind::kIndex);
+}
+
+// A default has its column's type, so it changes when the converted column is swapped in.
+void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
+  for (const Piece& swap : pieces) {
+    if (!swap.is(Piece::Role::kSwaps)) continue;
+    const Action& column = swap.analysis.actions.front();
+    for (Piece& piece : pieces) {
+      const bool drops = does_to<op::DropDefault>(piece, column);
+      if (!drops && (&piece < &swap || !does_to<op::SetDefault>(piece, column))) continue;
+      if (piece.analysis.actions.size() > 1) continue;
+      // Old code needs the default until the deployment, unless the migration sets another one.
+      if (swap.stage == Stage::kPreDeploy && drops && !piece.neutral()) continue;
+      piece.pin_to(swap.stage);
+      piece.timing = &piece < &swap ? Piece::Timing::kDelayed : Piece::Timing::kInOrder;
+    }
+  }
+}
+
+// A view that is recreated around a type change exists until the swap, and again when the swap commits.
+void keep_views_with_swaps(std::vector<Piece>& pieces) {
+  for (auto drop = pieces.end(); drop != pieces.begin();) {
+    const Actions& dropped = (--drop)->analysis.actions;
+    if (!std::ranges::all_of(dropped, [](const Action& action) { return drops(action, ObjectKind::kView); })) continue;
+    const auto again = std::find_if(
+        drop + 1, pieces.end(), [&](const Piece& piece) { return does_to<op::CreateView>(piece, dropped.front()); });
+    // The DROP of another view counts too, if this one reads it.
+    const auto user = std::find_if(drop + 1, again, [&](const Piece& piece) {
+      return (piece.is(Piece::Role::kSwaps) || piece.delayed()) && must_precede(*drop, piece);
+    });
+    if (again == pieces.end() || user == again) continue;
+    drop->timing = Piece::Timing::kDelayed;
+    if (drop->neutral()) drop->pin_to(user->stage);
+  }
+}
+
+// The table should have the old constraint until it has the new one, and the name is free only after the DROP.
+void keep_drops_with_replacements(std::vector<Piece>& pieces) {
+  for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
+    const Action& dropped = drop->analysis.actions.front();
+    if (!dropped.is<op::DropConstraint>() || drop->analysis.actions.size() > 1) continue;
+    const auto add = std::find_if(drop + 1, pieces.end(),
+                                  [&](const Piece& piece) { return does_to<op::AddConstraint>(piece, dropped); });
+    if (add == pieces.end()) continue;
+    drop->timing = Piece::Timing::kDelayed;
+    if (!drop->neutral() && drop->stage == Stage::kPostDeploy && add->principal()) add->stage = Stage::kPostDeploy;
+    if (!drop->neutral() || add->neutral()) continue;
+    // Without its foreign key, a table would miss the key's actions, and collect rows that the new key rejects.
+    const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, constraint_kind) > 0;
+    const bool needed_before = !is_key && std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
+      return !piece.neutral() && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
+    });
+    drop->pin_to(needed_before ? Stage::kPreDeploy : add->stage);
+  }
+}
+
+// Whether pieces[index] must precede a later piece that has this stage of its own.
+bool is_needed_in(Stage stage, const std::vector<Piece>& pieces, std::size_t index) {
+  return std::ranges::any_of(std::span(pieces).subspan(index + 1), [&](const Piece& later) {
+    return !later.neutral() && later.stage == stage && must_precede(pieces[index], later);
+  });
+}
+
+// A neutral statement (COMMENT, ANALYZE) takes the stage of the last earlier piece that it conflicts with. If there is
+// none (a scratch table that later pieces need), it takes that of the later ones. A recreated object takes the stage of
+// its DROP.
+Stage stage_of_neutral(const std::vector<Piece>& pieces, std::size_t index) {
+  const Piece& piece = pieces[index];
+  if (const Piece* dropped = made_room_for(pieces, index)) return dropped->stage;
+  const auto annotates_late = [&](const Piece& earlier) {
+    return earlier.stage == Stage::kPostDeploy && annotates(piece, earlier);
+  };
+  if (std::ranges::any_of(std::span(pieces).first(index), annotates_late)) return Stage::kPostDeploy;
+  for (std::size_t i = index; i-- > 0;) {
+    const Piece& earlier = pieces[i];
+    if (earlier.setting() || earlier.command == piece.command || !earlier.principal()) continue;
+    if (must_precede(earlier, piece)) return earlier.stage;
+  }
+  const bool only_after =
+      is_needed_in(Stage::kPostDeploy, pieces, index) && !is_needed_in(Stage::kPreDeploy, pieces, index);
+  return only_after ? Stage::kPostDeploy : piece.stage;
+}
+
+void place_neutral(std::vector<Piece>& pieces) {
+  const auto is_of = [&](Stage stage) {
+    return std::ranges::any_of(pieces, [&](const Piece& one) { return !one.neutral() && one.stage == stage; });
+  };
+  if (is_of(Stage::kPreDeploy) != is_of(Stage::kPostDeploy)) {  // only one stage is present
+    const Stage only = is_of(Stage::kPreDeploy) ? Stage::kPreDeploy : Stage::kPostDeploy;
+    for (Piece& piece : pieces) piece.stage = only;
+    return;
+  }
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    if (pieces[i].staging == Piece::Staging::kNeutral) pieces[i].stage = stage_of_neutral(pieces, i);
+  }
+}
+
+// Creates a new table in the transaction that first uses it. In a separate file it would count as a table in use.
+void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
+  Piece& made = pieces[index];
+  const Action& action = made.analysis.actions.front();
+  if (made.outside() || !action.is<op::CreateTable>()) return;
+  std::optional<std::size_t> first;
+  for (std::size_t i = index + 1; i < pieces.size(); ++i) {
+    const Piece& later = pieces[i];
+    if (later.setting() || later.stage != made.stage || (first && later.round >= *first)) continue;
+    if (!why_in_order(made.footprint, later.footprint).empty()) first = later.round;
+  }
+  made.round = std::max(made.round, first.value_or(0));
+}
+
+// Moves each delayed piece to just before the first piece of its stage that needs it.
+void move_delayed(std::vector<Piece>& pieces) {
+  for (auto piece = pieces.end(); piece != pieces.begin();) {
+    if (!(--piece)->delayed()) continue;
+    const auto user = std::find_if(piece + 1, pieces.end(), [&](const Piece& later) {
+      return later.setting() || (later.stage == piece->stage && must_precede(*piece, later));
+    });
+    if (user != pieces.end()) std::rotate(piece, piece + 1, user);
+  }
+}
+
+// The DROP of a table, column or policy does not name the types, sequences and functions that it uses.
+bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
+  const auto drops_what_columns_use = [](const Action& action) {
+    return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
+           drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
+  };
+  return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
+         (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));
+}
+
+// An index of a partitioned table adopts the matching indexes of its partitions.
+bool adopts_indexes(const Piece& piece, const Schema& before) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    const bool index = action.is<op::CreateIndex>();
+    const KnownTable* table = before.find_table(index ? action.on : action.object);
+    return (index || action.is<op::AddConstraint>()) && table != nullptr && table->partitioned;
+  });
+}
+
+// Whether `piece` cannot run before the earlier one.
+bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
+  // A validation or a unique index must see the rows as the migration has left them so far.
+  const bool reads_its_rows = (piece.scans() || piece.outside()) && changes_rows(earlier);
+  const bool picks_index =
+      (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
+  return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
+         picks_index || must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
+}
+
+// Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
+bool is_final(const Piece& piece) {
+  if (piece.stage != Stage::kPostDeploy || piece.neutral() || piece.delayed() || piece.scans()) return false;
+  const auto is_final_action = [](const Action& action) {
+    const bool writes = action.is<op::ChangeRows>();
+    return takes_away(action) && !writes;
+  };
+  return piece.ends_bridge() || piece.opens_until || std::ranges::any_of(piece.analysis.actions, is_final_action);
+}
+
+bool can_fail_later(const Piece& piece) {
+  return piece.stage == Stage::kPostDeploy && !piece.neutral() && !piece.delayed() &&
+         !piece.is(Piece::Role::kConfirms) && !is_final(piece);
+}
+
+// Moves each final piece, with those that depend on it, behind the last piece that can fail.
+void move_final_pieces(std::vector<Piece>& pieces, const Schema& before) {
+  for (std::size_t i = pieces.size(); i-- > 0;) {
+    if (!is_final(pieces[i])) continue;
+    std::size_t end = i;
+    for (std::size_t j = i + 1; j < pieces.size(); ++j) {
+      // Any other setting may change what the piece means.
+      if (pieces[j].setting() && !sets_timeout(pieces[j].analysis.actions.back())) break;
+      if (can_fail_later(pieces[j])) end = j + 1;
+    }
+    // [first, j) holds the pieces that move. Each independent piece is rotated in front of them.
+    auto first = pieces.begin() + static_cast<std::ptrdiff_t>(i);
+    for (auto piece = first + 1; piece < pieces.begin() + static_cast<std::ptrdiff_t>(end); ++piece) {
+      const bool follows =
+          piece->stage == Stage::kPostDeploy && !piece->setting() &&
+          std::any_of(first, piece, [&](const Piece& moved) { return depends_on(*piece, moved, before); });
+      if (!follows) first = std::rotate(first, piece, piece + 1);
+    }
+  }
+}
+
+// The first round in which `piece` may run, as far as the earlier piece is concerned.
+std::size_t round_after(const Piece& earlier, const Piece& piece, const Schema& before) {
+  const std::size_t next = earlier.round + 1;
+  if (earlier.is(Piece::Role::kAddsUsedEnumValue) && !piece.subject().is<op::AddEnumValue>()) return next;
+  // Nothing reads a whole table while an earlier statement of its transaction holds a lock on one.
+  if (piece.scans() && !piece.outside() && !earlier.neutral() && !earlier.scans()) return next;
+  if (earlier.command == piece.command) {
+    if (piece.step < earlier.step) return 0;
+    return piece.step > earlier.step && !piece.outside() ? next : earlier.round;
+  }
+  if (earlier.is(Piece::Role::kConfirms) && piece.is(Piece::Role::kSwaps))
+    return 0;  // a swap is followed by the validation of what it adds again
+  const bool waits = is_final(piece) && can_fail_later(earlier);
+  if (!waits && !depends_on(piece, earlier, before)) return 0;
+  return earlier.outside() && !piece.outside() ? next : earlier.round;
+}
+
+void follow_earlier_pieces(std::vector<Piece>& pieces, const Schema& before) {
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    for (std::size_t j = 0; j < i; ++j) {
+      if (pieces[j].setting() || pieces[j].stage != pieces[i].stage) continue;
+      pieces[i].round = std::max(pieces[i].round, round_after(pieces[j], pieces[i], before));
+    }
+  }
+}
+
+// Puts each delayed piece in the round of the piece that move_delayed() put it before. Returns whether any moved.
+bool delay_to_users(std::vector<Piece>& pieces) {
+  bool moved = false;
+  for (auto piece = pieces.end(); piece != pieces.begin();) {
+    if (!(--piece)->delayed()) continue;
+    const auto user = std::find_if(piece + 1, pieces.end(),
+                                   [&](const Piece& later) { return !later.delayed() || must_precede(*piece, later); });
+    if (user == pieces.end() || piece->round >= user->round || user->stage != piece->stage) continue;
+    if (user->setting() || user->scans() || !must_precede(*piece, *user)) continue;
+    piece->round = user->round;
+    moved = true;
+  }
+  return moved;
+}
+
+// Puts each piece that opens a table's rows in the round that drops the table. Returns whether any moved.
+bool delay_to_drops(std::vector<Piece>& pieces) {
+  bool moved = false;
+  for (Piece& piece : pieces) {
+    for (const Piece& drop : pieces) {
+      if (piece.opens_until != drop.statement || drop.stage != piece.stage || drop.round <= piece.round) continue;
+      piece.round = drop.round;
+      moved = true;
+    }
+  }
+  return moved;
+}
+
+// Also within an array, a block or the body of a routine, but not as a part of other text.
+bool uses_label(const Piece& piece, const std::string& label) {
+  return std::ranges::any_of(string_values(Dialect::kPostgres, piece.sql), [&](const std::string& text) {
+    return text == label || (text.starts_with('{') && text.contains(label)) || text.contains(as_sql_text(label));
+  });
+}
+
+void mark_used_enum_values(std::vector<Piece>& pieces) {
+  for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
+    const auto is_used = [&](const Action& added) {
+      return added.is<op::AddEnumValue>() && std::any_of(piece + 1, pieces.end(), [&](const Piece& later) {
+               return later.stage == piece->stage && !later.subject().is<op::AddEnumValue>() &&
+                      uses_label(later, added.part);
+             });
+    };
+    if (std::ranges::any_of(piece->analysis.actions, is_used)) piece->role = Piece::Role::kAddsUsedEnumValue;
+  }
+}
+
+}  // namespace
+
+const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
+  for (const Action& made : pieces[index].analysis.actions) {
+    if (!made.is<op::Create>()) continue;
+    for (std::size_t i = 0; i < index; ++i) {
+      const bool gone = std::ranges::any_of(pieces[i].analysis.actions, [&](const Action& action) {
+        const bool goes = action.is<op::Drop>() || action.is<op::RenameObject>();
+        return goes && !made.object.name.empty() && same_object(action.object, made.object);
+      });
+      if (gone) return &pieces[i];
+    }
+  }
+  return nullptr;
+}
+
+std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before) {
+  if (std::ranges::count(later.uses_copies, earlier.command) > 0) return {};
+  if (later.is(Piece::Role::kCleansEarly) && is_needless_for_cleanup(earlier, before)) return {};
+  const Action& first = earlier.analysis.actions.front();
+  if (may_bind_to_dropped_index(earlier, later)) {
+    return "the foreign key could come to depend on " + describe(first.object);
+  }
+  const Action& second = later.analysis.actions.front();
+  if (drops(first, ObjectKind::kTrigger) && defines_routine(second) &&
+      second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
+    return "the trigger could call the new definition of " + describe(second.object);
+  }
+  if (commute(earlier, later) || index_other_columns(first, second)) return {};
+  if (is_indifferent_to_bridge(earlier, later)) return {};
+  if (is_indifferent_to_nulls(earlier, later) || keeps_nulls(earlier, later)) return {};
+  // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
+  if (later.is(Piece::Role::kSwaps) && is_indifferent_to_types(earlier)) return {};
+  if (std::ranges::all_of(later.analysis.actions, defines_routine)) {
+    if (earlier.is(Piece::Role::kRetiresOverload)) return {};
+    if (std::ranges::all_of(earlier.analysis.actions, removes_name)) {
+      // The dynamic SQL of a new routine does not run yet, and cannot use what the migration removes.
+      const Footprint visible{.opaque = {}, .needs = later.footprint.needs, .changes = later.footprint.changes};
+      return why_in_order(earlier.footprint, visible);
+    }
+  }
+  if (drops_not_null_after_constraint(earlier, later, before)) return {};
+  if (drops_not_null_after_backup(earlier, later, before)) return {};
+  return why_in_order(earlier.footprint, later.footprint);
+}
+
+bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
+  return std::ranges::none_of(pieces, [&](const Piece& other) {
+    const bool in_between =
+        other.command > repeat.command && other.stage == Stage::kPreDeploy && !other.is(Piece::Role::kCleansEarly);
+    return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
+      // nextval() names its sequence in a string, which no footprint shows.
+      const bool needed = action.object.kind == ObjectKind::kSequence || must_precede(repeat, other);
+      return action.temporary || (in_between && takes_away(action) && needed);
+    });
+  });
+}
+
+void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
+  mark_replaced_keys(pieces, before);
+  mark_retired_overloads(pieces, before);
+  keep_defaults_with_swaps(pieces);
+  keep_views_with_swaps(pieces);
+  keep_drops_with_replacements(pieces);
+  place_neutral(pieces);
+}
+
+void assign_rounds(std::vector<Piece>& pieces, const Schema& before) {
+  mark_used_enum_values(pieces);
+  move_final_pieces(pieces, before);
+  move_delayed(pieces);
+  follow_earlier_pieces(pieces, before);
+  // A piece that is delayed takes everything that depends on it along.
+  for (std::size_t passes = 0; passes < pieces.size() && (delay_to_users(pieces) || delay_to_drops(pieces)); ++passes)
+    follow_earlier_pieces(pieces, before);
+  for (std::size_t i = pieces.size(); i-- > 0;) create_with_first_use(pieces, i);
+}
+
+}  // namespace syzygy::migration

@@ -1,0 +1,73 @@
+// preconditions.h - the tables on which the recipes with a backfill are known to preserve the data.
+//
+// Each condition is checked twice. `split` checks what the migrations (or --database) reveal and refuses. A guard in
+// the generated SQL checks the live table, which may differ, before it changes anything. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/sql/conversion.h"
+#include "migration/schema/schema.h"
+#include "migration/sql/positional_use.h"
+
+namespace syzygy::migration {
+
+struct Preconditions {
+  enum class Recipe : std::uint8_t {
+    kDefault,  // a new column is filled with its default; no trigger
+    kDerive,   // a new column is computed from others
+    kRename,
+    kConvert,
+    kExport,  // to another table
+  };
+
+  Recipe recipe = Recipe::kDefault;
+  ObjectName table;
+  std::string table_sql;
+  std::string column;
+  Conversion conversion = {};  // of kDerive and kConvert
+  bool not_null = false;       // of kConvert: the column is expected to be NOT NULL
+  // The indexes and constraints on the column that the migration moves to the copy, or drops. Any other one stops it.
+  std::vector<std::string> handled = {};
+  bool moves_sequence = false;
+  std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
+  std::string helper = {};                        // the column that the bridge adds; for a rename, the new name
+  std::vector<std::string> synchronized = {};     // both sides, if the bridge copies in both directions
+};
+
+// What the guard lets pass.
+struct Tolerated {
+  std::vector<std::string> triggers;  // that the backfill may fire
+  bool skipped_triggers = false;      // all that it skips, provided that the role can
+  bool publications = false;
+};
+
+// The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
+std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions);
+
+// How the recipe changes the table's columns, beyond what the original statement does; nullopt if it does not.
+std::optional<LayoutChange> layout_change(const Preconditions& preconditions);
+
+// The known triggers of the table and its partitions that every UPDATE fires, sorted.
+std::vector<std::string> update_triggers(const Schema& schema, const ObjectName& table);
+
+// The NOT VALID checks that a backfill of these columns cannot repair. PostgreSQL enforces them on every updated row,
+// so an old row that violates one stops the backfill.
+std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, std::span<const std::string> filled);
+
+// PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().
+std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated);
+
+// PL/pgSQL statements that raise an error unless `constraint` is validated and nothing else would be lost with the
+// column `dropped`. For guarded_block().
+std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,
+                           const std::string& constraint);
+
+// A WITH clause that defines part (id), the table and its partitions, and col, their pg_attribute rows for `column`.
+std::string with_column_sql(const std::string& table_sql, const std::string& column);
+
+}  // namespace syzygy::migration
