@@ -129,10 +129,10 @@ build_released() {
   rm -rf "$programs/tree"
 }
 
-# Builds the client of the release that tests/e2e/test_applier_production.py names, and exports its path.
+# Builds the client of the release that tests/e2e/migrate/test_production.py names, and exports its path.
 build_released_client() {
   local commit
-  commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/test_applier_production.py)
+  commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/migrate/test_production.py)
   build_released "$commit"
   export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
 }
@@ -150,7 +150,7 @@ check_upgrade() {
   git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
   SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
   build_released_client
-  in_venv -m unittest -v tests.e2e.test_applier_production.ReleasedClientTest
+  in_venv -m unittest -v tests.e2e.migrate.test_production.ReleasedClientTest
 }
 
 # Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.
@@ -159,7 +159,7 @@ check_no_skips() {
   preset=$(preset_for long)
   install_test_packages
   build "$preset" test_programs
-  [[ $(ctest --test-dir "build/$preset" --show-only "${selection[@]}") != *e2e_applier_production* ]] || build_released_client
+  [[ $(ctest --test-dir "build/$preset" --show-only "${selection[@]}") != *e2e_migrate_production* ]] || build_released_client
   run_tests "$preset" "${selection[@]}"
 }
 
@@ -272,7 +272,7 @@ check_formats() {
   install_packages java tools
   prepare_programs dev
   SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-$(size 10 1)} in_venv -m unittest -v \
-    tests.e2e.test_format_oracle tests.e2e.test_format_steps
+    tests.e2e.formats.test_oracle tests.e2e.formats.test_steps
 }
 
 check_capture() {

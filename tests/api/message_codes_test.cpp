@@ -1,4 +1,4 @@
-// What the daemon makes of a code and its arguments. tests/e2e/test_row_data.py does the same with real clients.
+// What the daemon makes of a code and its arguments. tests/e2e/daemon/test_row_data.py does the same with real clients.
 #include "api/message_codes.h"
 
 #include <gmock/gmock.h>

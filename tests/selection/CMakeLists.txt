@@ -2,7 +2,7 @@
 # read those directories, because only then does it know the cases of the GoogleTest programs.
 add_dependencies(core_test_programs syzygy syzygyd)
 if(TARGET older)
-  add_dependencies(core_test_programs older)  # for e2e_gate
+  add_dependencies(core_test_programs older)  # for e2e_gate_releases
 endif()
 
 set(script "")

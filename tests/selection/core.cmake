@@ -12,13 +12,13 @@ set(core_tests
   # the contract of the stores
   store_test postgres_store_test redis_store_test
   # SQL analysis, check and split
-  migration_test e2e_cli_check e2e_cli_steps e2e_cli_abandon e2e_cli_split_writes e2e_steps_oracle
+  migration_test e2e_check_command e2e_steps_files e2e_steps_abandon e2e_split_writes e2e_steps_oracle
   # the applier
-  applier_test workflow_test e2e_cli_migrate e2e_cli_local e2e_backfill_batches
+  applier_test workflow_test e2e_migrate_command e2e_cli_local e2e_backfill_batches
   # kept copies, and the triggers that copy in both directions
-  e2e_dropped_drills e2e_cli_split_reverse
+  e2e_dropped_drills e2e_split_reverse
   # the release gate
-  e2e_gate e2e_region_votes e2e_run
+  e2e_gate_releases e2e_gate_region_votes e2e_gate_run
   # Django
   python_client_${Python3_VERSION_MAJOR}.${Python3_VERSION_MINOR} e2e_django_stages e2e_django_gate
   # the README and the guide

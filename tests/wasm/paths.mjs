@@ -1,4 +1,4 @@
-// Prints what the Node host makes of the examples in paths.json, for tests/e2e/test_wasm_paths.py.
+// Prints what the Node host makes of the examples in paths.json, for tests/e2e/tooling/test_wasm_paths.py.
 import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 

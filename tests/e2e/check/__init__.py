@@ -1,0 +1,1 @@
+"""syzygy check and lint: the verdict, its questions and their answers."""

@@ -1,0 +1,1 @@
+"""The command line in daily use and on call."""

@@ -1,0 +1,1 @@
+"""syzygyd: its stores, its failures and its security."""

@@ -1,0 +1,1 @@
+"""What deploy/ offers: charts, pipelines and monitoring."""

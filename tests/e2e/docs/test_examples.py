@@ -1,0 +1,87 @@
+"""Runs the examples of the README, the guide and docs/local.md."""
+
+import sqlite3
+import unittest
+from contextlib import closing
+
+from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
+from ..support.postgres import Postgres
+
+
+class Examples(ExampleTest):
+    def test_the_readme_migrates_once(self):
+        (example,) = [block.content for block in code_blocks(page("README.md")) if "--quorum 3" in block.content]
+        self.assertIn("--watch", example)
+        # The reader watches until the three regions have finished. Job 1 is the daemon.
+        watch = "for job in $(jobs -p | tail -n +2); do wait $job; done"
+        script = "\n".join(watch if "--watch" in line else line for line in example.splitlines())
+        here = self.follow([Block("sh", f"{{\n{script}\n}} > log 2>&1\nkill %1\n")])
+        output = (here / "log").read_text()
+        self.assertEqual(output.count("applied 0001_users"), 1, output)
+        self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
+        self.assertEqual(output.count("up    0001 "), 1, output)
+
+    def test_local_development(self):
+        here = self.follow(code_blocks(page("docs/local.md")))
+        with closing(sqlite3.connect(here / "app.db")) as database:
+            self.assertEqual([row[1] for row in database.execute("PRAGMA table_info(users)")], ["id", "email"])
+
+    def test_undoing_or_correcting_a_merged_migration(self):
+        merged = """\
+git init -qb main && syzygy init
+echo "CREATE TABLE users (id int, fax text, pager text);" > migrations/0001_users.sql && git add . && git commit -qm "Add users"
+echo "ALTER TABLE users DROP COLUMN fax;" > migrations/0002_fax.sql && git add . && git commit -qm "Drop fax"
+"""
+        here = self.follow([Block("sh", merged), *code_blocks(sections(page("docs/undo.md"))["Withdraw or correct a merged migration"])])
+        self.assertRegex((here / "migrations/0002_fax.sql").read_text(), "^-- corrects sha256:.* because wrong column\nALTER")
+
+
+class Guide(ExampleTest):
+    def setUp(self):
+        self.server = Postgres()
+        self.addCleanup(self.server.close)
+
+    def columns_after(self, text):
+        self.follow(code_blocks(text), DATABASE_URL=self.server.url)
+        with self.server.connect("postgres") as connection:
+            return [column.name for column in connection.execute("SELECT * FROM users").description]
+
+    def continued_by(self, recipe):
+        """The guide up to the first region's release, then the recipe, then the guide's cleanup."""
+        guide = page("docs/guide.md")
+        return guide[: guide.index("## 6. ")] + sections(page("docs/recipes.md"))[recipe] + guide[guide.index("Stop the daemon") :]
+
+    def test_it_ships_a_rename(self):
+        self.assertEqual(self.columns_after(page("docs/guide.md")), ["id", "full_name"])
+
+    def test_rolling_back(self):
+        self.assertEqual(self.columns_after(self.continued_by("Roll back")), ["id", "name", "full_name"])
+
+    def test_a_required_column_is_shipped_and_rolled_back(self):
+        guide = page("docs/guide.md")
+        recipe = [as_command(block) for block in code_blocks(sections(page("docs/recipes.md"))["Add a required column"])]
+        release = Block("sh", "syzygy check --base main && git add . && git commit -qm plan\npipeline eu v2\n")
+        old_insert = Block("sh", """psql "$DATABASE_URL" -c "INSERT INTO users VALUES (2, 'Bo')"\n""")
+        roll_back = code_blocks(sections(page("docs/recipes.md"))["Roll back"])
+        start, end = code_blocks(guide[: guide.index("## 4. ")]), code_blocks(guide[guide.index("Stop the daemon") :])
+        self.follow([*start, *recipe, release, *roll_back, old_insert, *end], DATABASE_URL=self.server.url)
+        with self.server.connect("postgres") as connection:
+            self.assertEqual(connection.execute("SELECT plan FROM users").fetchall(), [("free",), ("free",)])
+
+    def test_a_hotfix(self):
+        self.assertEqual(self.columns_after(self.continued_by("Ship a hotfix")), ["id", "name", "full_name", "locked"])
+
+    def test_a_staging_environment(self):
+        self.assertEqual(self.columns_after(self.continued_by("Add a staging or preview environment")), ["id", "name", "full_name"])
+        with self.server.connect("staging") as connection:
+            self.assertEqual([column.name for column in connection.execute("SELECT * FROM users").description], ["id", "full_name"])
+
+    def test_adding_a_region(self):
+        self.assertEqual(self.columns_after(self.continued_by("Add a region")), ["id", "name", "full_name"])
+
+    def test_retiring_a_region(self):
+        self.assertEqual(self.columns_after(self.continued_by("Retire a region")), ["id", "name", "full_name"])
+
+
+if __name__ == "__main__":
+    unittest.main()

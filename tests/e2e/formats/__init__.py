@@ -1,0 +1,1 @@
+"""The files and history tables of other migration tools."""

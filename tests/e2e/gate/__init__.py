@@ -1,0 +1,1 @@
+"""Regions, votes, instances and the release gate."""

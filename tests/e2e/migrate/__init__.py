@@ -1,0 +1,1 @@
+"""syzygy migrate: plans, the applier and recovery."""

@@ -1,0 +1,1 @@
+"""syzygy split: its recipes, and both releases between their steps."""

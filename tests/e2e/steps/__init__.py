@@ -1,0 +1,1 @@
+"""Steps files, and migrations that are half finished."""

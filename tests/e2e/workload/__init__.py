@@ -1,0 +1,1 @@
+"""Exported workloads, and drops that wait until an object is unused."""
