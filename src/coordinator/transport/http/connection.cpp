@@ -17,6 +17,15 @@ namespace asio = boost::asio;
 
 namespace {
 
+// A socket that serves both families reports an IPv4 client as ::ffff:a.b.c.d.
+std::string peer_text(const asio::ip::tcp::endpoint& peer) {
+  asio::ip::address host = peer.address();
+  if (host.is_v6() && host.to_v6().is_v4_mapped()) {
+    host = asio::ip::make_address_v4(asio::ip::v4_mapped, host.to_v6());
+  }
+  return fmt::format("{}:{}", host.to_string(), peer.port());
+}
+
 constexpr Duration kLinger{2'000};
 constexpr Duration kLingerDraining{200};
 constexpr std::size_t kLingerBytesMax = 16 << 20;
@@ -307,7 +316,7 @@ void Connection::dispatch() {
   if (!sender_ && !request.match.route->open) request.refusal = unauthenticated(head);
   boost::system::error_code error;
   const auto peer = socket_.remote_endpoint(error);
-  if (!error) request.caller.address = fmt::format("{}:{}", peer.address().to_string(), peer.port());
+  if (!error) request.caller.address = peer_text(peer);
   request.caller.authorised = sender_.has_value();  // not on a route that is open
   request.caller.identity = std::exchange(sender_, std::nullopt).value_or(nullptr);
   parser_.reset();

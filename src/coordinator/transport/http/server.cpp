@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <netdb.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <cstring>
 #include <future>
+#include <vector>
 
 #include "base/name.h"
 #include "transport/http/handlers.h"
@@ -54,8 +56,14 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
         {{"address", ascii_excerpt(text, 200)}});
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> addresses(found, freeaddrinfo);
-  int error = 0;
+  // Without a host, one IPv6 socket serves both families. IPv4 is the fallback for a kernel without IPv6.
+  const auto is_dual_stack = [&](const addrinfo* a) { return address.host.empty() && a->ai_family == AF_INET6; };
+  std::vector<const addrinfo*> candidates;
   for (const addrinfo* a = addresses.get(); a != nullptr; a = a->ai_next) {
+    candidates.insert(is_dual_stack(a) ? candidates.begin() : candidates.end(), a);
+  }
+  int error = 0;
+  for (const addrinfo* a : candidates) {
     Socket socket(::socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (socket.get() < 0) {
       error = errno;
@@ -63,8 +71,11 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
     }
     const int on = 1;
     setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    const int off = 0;
+    if (is_dual_stack(a)) setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     if (::bind(socket.get(), a->ai_addr, a->ai_addrlen) == 0 && ::listen(socket.get(), kBacklog) == 0) return socket;
     error = errno;
+    if (is_dual_stack(a) && error == EADDRINUSE) break;
   }
   const bool in_use = error == EADDRINUSE;
   return failure(ErrorCode::kUnavailable, in_use ? "ADDRESS_IN_USE" : "LISTEN_FAILED",
