@@ -169,7 +169,8 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
   }
   if (!append_only) {
     warn("durability", fmt::format("Redis at {} has no append-only file: writes since its last snapshot are lost when "
-                                   "it stops. Set appendonly yes and appendfsync always.",
+                                   "it stops. Use PostgreSQL as the store, or set appendonly yes and appendfsync "
+                                   "always. Some hosted services, such as ElastiCache, do not offer those settings.",
                                    where));
   } else if (!sync) {
     warn("durability",
