@@ -22,7 +22,7 @@ Result<LiveSchema> NativeDatabase::catalog(const Context& context, const std::st
 }
 
 Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Context& context, Unadopted unadopted) const {
-  auto target = SYZYGY_TRY(applier::open_target(context.config.database, target_options(context)));
+  auto target = SYZYGY_TRY(applier::open_target(context.config.database, target_options(context, Reach::kToRead)));
   const auto snapshot = SYZYGY_TRY(target->snapshot());
   if (unadopted == Unadopted::kRefuse) {
     if (const auto refusal = applier::refuses_unadopted(snapshot, {}, command_flags(context.config)))
@@ -32,7 +32,7 @@ Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Contex
 }
 
 Result<DatabasePlan> NativeDatabase::plan(const Context& context) const {
-  auto migrations = SYZYGY_TRY(Migrations::open(context));
+  auto migrations = SYZYGY_TRY(Migrations::open(context, Reach::kToRead));
   auto current = SYZYGY_TRY(migrations.read_plan());
   std::string database = migrations.describe();
   return DatabasePlan{std::move(database), std::move(migrations).take_directory(), std::move(current.plan)};

@@ -11,6 +11,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
+#include "client/cli/reason.h"
 #include "db/pacing.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/run/backfill_worker.h"
@@ -80,8 +81,8 @@ Exit run_subcommand(const Context& context, const BackfillArgs& args, workflow::
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   if (s.subcommand == "run") return run_backfills(context, args, activity);
-  if (s.subcommand == "cancel") SYZYGY_TRY(require(s.reason, "--reason", "the formula is wrong"));
-  auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
+  const auto reach = s.subcommand == "status" ? workflow::Reach::kToRead : workflow::Reach::kOnce;
+  auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context, reach))));
   if (s.subcommand != "status") {
     const Control control = s.subcommand == "pause"    ? Control::kPause
                             : s.subcommand == "cancel" ? Control::kCancel
@@ -94,6 +95,7 @@ Exit run_subcommand(const Context& context, const BackfillArgs& args, workflow::
 }  // namespace
 
 Exit run_command(const Context& context, const BackfillArgs& args) {
+  if (context.settings.subcommand == "cancel") SYZYGY_TRY(require_reason(context.settings, "the formula is wrong"));
   workflow::ActivityReporter activity(context.settings);  // may wait for the daemon at its end, so print before that
   return conclude(context, run_subcommand(context, args, activity));
 }

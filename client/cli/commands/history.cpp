@@ -11,6 +11,7 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
+#include "client/cli/reason.h"
 #include "history/undo_record.h"
 #include "workflow/repair/history_edits.h"
 #include "workflow/text/backfill_report.h"
@@ -75,7 +76,8 @@ void print_history_text(const std::vector<history::HistoryEntry>& entries,
 
 Exit of_database(const Context& context) {
   auto target =
-      SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(context.settings.database, target_options(context))));
+      SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(context.settings.database,
+                                                             target_options(context, workflow::Reach::kToRead))));
   const auto entries = SYZYGY_TRY(or_exit(kExitDatabase, target->history()));
   auto audit = SYZYGY_TRY(or_exit(kExitDatabase, target->audit()));
   std::erase_if(audit, history::is_undo_entry);
@@ -143,7 +145,7 @@ Exit accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
   SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
-  SYZYGY_TRY(require(s.reason, "--reason", "only a comment changed"));
+  SYZYGY_TRY(require_reason(s, "only a comment changed"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto accepted = SYZYGY_TRY(accept_file(s, opened, args.step));
   const auto& [id, content, previous] = accepted;
@@ -157,7 +159,7 @@ Exit accept(const Context& context, const HistoryArgs& args) {
 Exit mark(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_project(context));
-  SYZYGY_TRY(require(s.reason, "--reason", "created by hand during INC-1234"));
+  SYZYGY_TRY(require_reason(s, "created by hand during INC-1234"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto step = SYZYGY_TRY(mark_applied(s, opened, args.step, args.required));
   print_result(
@@ -169,7 +171,7 @@ Exit mark(const Context& context, const HistoryArgs& args) {
 Exit repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require(s.reason, "--reason", "dropped the INVALID index"));
+  SYZYGY_TRY(require_reason(s, "dropped the INVALID index"));
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
   const auto mark = SYZYGY_TRY(from_plan(target->repair(StepId{args.step}, actor_of(s), s.reason)));
   print_result(s, {{"id", mark.id.value}, {"round", mark.round.value}},

@@ -3,6 +3,7 @@
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
 #include "client/cli/output/run_result.h"
+#include "client/cli/reason.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/run/direct.h"
@@ -26,7 +27,7 @@ Attempt<void> require_settings(const Context& context, const MigrateArgs& args) 
                                              std::tuple(s.dir, "--dir", "migrations")}) {
     SYZYGY_TRY(require(value, flag, example));
   }
-  if (args.break_glass) return require(s.reason, "--reason", "the daemon's host is down, INC-1234");
+  if (args.break_glass) return require_reason(s, "the daemon's host is down, INC-1234");
   return args.plan_only ? Attempt<void>{} : require_party(context);
 }
 
@@ -42,7 +43,7 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
   const std::string why = args.plan_only ? "" : unused_for_refusal(s, args);
   if (!why.empty()) return exit_with(kExitUsage, why);
   auto opened = SYZYGY_TRY(from_plan(
-      workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kOnce : workflow::Reach::kWithRetries)));
+      workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kToRead : workflow::Reach::kWithRetries)));
   if (args.plan_only) {
     auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
     preview_release(context, opened.directory(), current.plan,

@@ -18,9 +18,8 @@ struct InspectedTarget {
 };
 
 Result<InspectedTarget> open_for_inspection(const Context& context, const ProjectFiles& files) {
-  db::TargetOptions options = target_options(context);
+  db::TargetOptions options = target_options(context, Reach::kToRead);
   options.schemas = files.project.schemas;
-  options.reads_only = true;
   const auto open = [&]() -> Result<InspectedTarget> {
     auto target = SYZYGY_TRY(applier::open_target(context.config.database, options));
     return InspectedTarget{options, std::move(target)};

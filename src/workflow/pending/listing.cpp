@@ -70,7 +70,7 @@ std::vector<ListedMigration> migration_states(const std::vector<migration::Migra
 }  // namespace
 
 Result<std::vector<ListedMigration>> list_migrations(const Context& context) {
-  auto migrations = SYZYGY_TRY(Migrations::open(context));
+  auto migrations = SYZYGY_TRY(Migrations::open(context, Reach::kToRead));
   const auto snapshot = SYZYGY_TRY(migrations.read_history());
   const auto pending = pending_stages(migrations, snapshot, plan_request(context.config));
   if (!pending) context.reporter.warn(migrations.in_tool_syntax(pending.error().message));

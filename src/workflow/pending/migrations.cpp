@@ -47,6 +47,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.password_command = config.password_command;
   options.quit = context.quit;
   options.records_ahead = config.migrates_at_startup.value_or(false);
+  options.reads_only = reach == Reach::kToRead;
   if (reach == Reach::kWithRetries) {
     options.reach_within = config.connect_timeout;
     options.on_unreachable = [&context](const std::string& why) {
@@ -162,6 +163,7 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const bool may_create = config.local && reach == Reach::kWithRetries && config.revert_to.empty();
   migrations.target_ = SYZYGY_TRY(may_create ? open_or_create(context, migrations.options_)
                                              : applier::open_target(config.database, migrations.options_));
+  migrations.repeatables_ = std::make_unique<Repeatables>(context, *migrations.target_);
   if (project.format == migration::kFlyway.name && migrations.options_.schemas.first.empty()) {
     migrations.default_schema_ =
         SYZYGY_TRY(DefaultSchemaCheck::read(*migrations.target_, config, source, migrations.directory_));
@@ -179,10 +181,11 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
                                                   const migration::CommandFlags& flags) {
   migration::match_history(directory_, history::applied_steps(snapshot));
   if (!request_.revert_to) SYZYGY_TRY(check_amended_not_begun(directory_, snapshot, *target_, flags));
-  const std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
+  std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, *target_);
   if (auto refusal = refuses_orphans(orphans_, applied)) return std::unexpected(std::move(*refusal));
   migration::PlanRequest request = request_;
   request.command_flags = flags;
+  SYZYGY_TRY(repeatables_->leave_out(directory_, snapshot, request, applied));
   request.first_deployment = snapshot.first_deployment;
   if (request.first_deployment) request.first_deployment->lacked_from = lacked_from_;
   request.server_version = snapshot.server_version;

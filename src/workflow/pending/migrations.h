@@ -15,18 +15,21 @@
 #include "base/result.h"
 #include "migration/plan/plan.h"
 #include "migration/plan/tool_steps.h"
+#include "migration/source/java/java_migrations.h"
 #include "migration/source/source.h"
 #include "migration/source/steps.h"
 #include "workflow/config.h"
 #include "workflow/context.h"
 #include "workflow/pending/default_schema.h"
+#include "workflow/pending/repeatables.h"
 #include "workflow/project.h"
 
 namespace syzygy::workflow {
 
 // A pipeline may start before its database, as before its daemon, and waits for --connect-timeout. A command that only
-// inspects the database reports that at once.
-enum class Reach : std::uint8_t { kOnce, kWithRetries };
+// inspects the database reports that at once. kToRead is kOnce for a command that writes nothing, whose errors
+// therefore advise no privilege to write.
+enum class Reach : std::uint8_t { kOnce, kWithRetries, kToRead };
 
 struct CurrentPlan {
   history::Snapshot snapshot;
@@ -85,6 +88,7 @@ class Migrations {
   [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
   [[nodiscard]] std::vector<migration::Migration> take_directory() && { return std::move(directory_); }
   [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
+  [[nodiscard]] Repeatables& repeatables() { return *repeatables_; }
   // Whether deferred steps are listed in the history of the directory's own tool.
   [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
   // The checks of a plan that is about to be applied.
@@ -103,9 +107,11 @@ class Migrations {
   std::vector<migration::OrphanedSteps> orphans_;
   migration::PlanRequest request_;
   db::TargetOptions options_;
+  std::vector<migration::JavaMigration> java_;  // outside the directory
   migration::ToolStepRules tool_rules_;
   std::string format_;
   DefaultSchemaCheck default_schema_;
+  std::unique_ptr<Repeatables> repeatables_;  // refers to target_
   SeenBackfills seen_;
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read

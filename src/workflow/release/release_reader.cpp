@@ -22,7 +22,10 @@ migration::PlanRequest whole_pre_deploy_request(const Config& config) {
 
 HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migration>& directory,
                              migration::PlanRequest request)
-    : context_(context), directory_(directory), request_(std::move(request)), options_(target_options(context)) {
+    : context_(context),
+      directory_(directory),
+      request_(std::move(request)),
+      options_(target_options(context, Reach::kToRead)) {
   request_.allow_out_of_order = true;
 }
 
@@ -41,7 +44,9 @@ Result<Outstanding> HistoryReader::outstanding() {
   migration::match_history(directory_, history::applied_steps(snapshot));
   if (auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
-  history_ = applied_steps_for(directory_, snapshot, target);
+  std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, target);
+  SYZYGY_TRY(accept_superseded_texts(directory_, snapshot, target, applied));
+  history_ = std::move(applied);
   to_compare_ = migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target));
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot.first_deployment;

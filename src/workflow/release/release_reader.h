@@ -13,6 +13,11 @@
 
 namespace syzygy::workflow {
 
+// For an instance that has no database to read when the daemon cannot say what is applied.
+inline constexpr const char* kReaderAdvice =
+    "To start without the daemon or its store, pass --database with a role that can read the schema syzygy. In the "
+    "Helm chart, set syzygy.reader.secret.";
+
 class HistoryReader {
  public:
   // `context` and `directory` must outlive it. outstanding() calls match_history() on the directory.

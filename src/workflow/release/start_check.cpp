@@ -45,7 +45,7 @@ Attempt<void> StartCheck::await_migrations() {
   const BootTime until = plus(BootClock::now(), config_.timeout);
   Backoff backoff(kStartPollMin, kStartPollMax);
   std::mt19937_64 random{std::random_device{}()};
-  for (;;) {
+  for (bool advised = reads_database_;;) {
     const Verdict seen = check();
     if (const int signal = context_.stop.signal()) return exit_on(signal);
     // An outage does not apply the migrations that were missing before it.
@@ -66,6 +66,7 @@ Attempt<void> StartCheck::await_migrations() {
     }
     context_.reporter.set_status("waiting to start: " + last_.text);
     context_.reporter.tick();
+    if (last_.kind == kUnmigrated && !std::exchange(advised, true)) context_.reporter.info(kReaderAdvice);
     const Duration left = (retries ? plus(unanswered_since(), args_.start_within) : until) - now;
     const Duration pause = backoff.pause(std::uniform_real_distribution<double>(0, 1)(random));
     static_cast<void>(db::pause(std::min(pause, left), context_.quit));

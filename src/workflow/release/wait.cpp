@@ -138,19 +138,36 @@ class StepsWait {
       no_run_seen_ = waited_ = true;
       context_.reporter.set_status("waiting for the first syzygy migrate of " + context_.config.target +
                                    ": the daemon does not know that target yet");
+      advise_reader();
       rest(apart_.pause(chance_of_wait()));
       return std::nullopt;
     }
     if (!may_heal(error)) return daemon_failure(context_.config, error);
-    if (reader_ == nullptr && !answered_) return daemon_failure(context_.config, error);
-    if (BootClock::now() >= until_) return std::nullopt;
+    if (reader_ == nullptr && !answered_) {
+      auto failed = daemon_failure(context_.config, error);
+      if (lacks_reader()) failed.error().error.message += std::string("\n") + kReaderAdvice;
+      return failed;
+    }
+    if (BootClock::now() >= until_) {
+      unreachable_ = unreachable_ || (database_failed_ && !answered_);
+      return std::nullopt;
+    }
     if (!std::exchange(unreachable_, true)) {
       context_.reporter.warn("the daemon is not responding (" + error.message + ")" +
                              (reader_ != nullptr ? "; checking the database instead" : "; retrying"));
+      advise_reader();
       check_at_ = std::min(check_at_, plus(BootClock::now(), jittered(kCheckIntervalOffline)));
     }
     rest(apart_.pause(chance_of_wait(), error.retry_after));
     return std::nullopt;
+  }
+
+  // Only a directory can be compared with the database.
+  [[nodiscard]] bool lacks_reader() const { return directory_ != nullptr && reader_ == nullptr; }
+
+  // Printed at once, because an operator reads a pod's log long before its timeout.
+  void advise_reader() {
+    if (lacks_reader() && !std::exchange(reader_advised_, true)) context_.reporter.info(kReaderAdvice);
   }
 
   // Replays the target's recent events, once.
@@ -202,6 +219,7 @@ class StepsWait {
               ? "the daemon does not know which migrations are applied; waiting for the next syzygy "
                 "migrate"
               : "waiting for " + steps_text(outstanding_.steps) + "; no migration is running yet");
+      if (outstanding->unknown) advise_reader();
       return std::nullopt;
     }
     const bool failed = round->state() == v1::ROUND_STATE_FAILED;
@@ -297,6 +315,7 @@ class StepsWait {
   bool no_run_seen_ = false;
   bool waited_ = false;
   bool database_failed_ = false;  // the last database check failed
+  bool reader_advised_ = false;
   bool past_events_read_ = false;
   std::string oldest_;  // the time of the oldest event read; empty if no event is missing
   v1::Cause cause_;
