@@ -12,5 +12,8 @@ set_tests_properties(messages_test PROPERTIES TIMEOUT 60 LABELS unit)
 add_test(NAME token_scans_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/token_scans_test.py)
 set_tests_properties(token_scans_test PROPERTIES TIMEOUT 60 LABELS unit)
 
+add_test(NAME python_imports_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/python_imports_test.py)
+set_tests_properties(python_imports_test PROPERTIES TIMEOUT 60 LABELS unit)
+
 add_test(NAME parser_patches_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/parser_patches_test.py ${CMAKE_COMMAND})
 set_tests_properties(parser_patches_test PROPERTIES TIMEOUT 60 LABELS unit)

@@ -4,7 +4,6 @@
 """
 
 import os
-import shlex
 from typing import Any, Callable, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -19,16 +18,10 @@ from .fence import Busy, Claimed, Target
 from .plan import DOWN, UP, Plan, Step
 from .settings import RoundSettings
 from .stages.planning import step_stages
+from .suggestion import command as command
 
 SUCCEEDED, FAILED = "succeeded", "failed"
 ASK_SECONDS = 5.0
-
-
-def command(options: Mapping[str, Any], *words: str) -> str:
-    """A management command for the project and the database that `options` select."""
-    chosen = {name: options.get(name) for name in ("settings", "pythonpath", "database")}
-    flags = (f"--{name}={value}" for name, value in chosen.items() if value and (name, value) != ("database", DEFAULT_DB_ALIAS))
-    return shlex.join(["python", "manage.py", *words, *flags])
 
 
 def interruption_text(mark: Optional[Begun], options: Mapping[str, Any]) -> str:

@@ -20,10 +20,10 @@ from ..online.migration import Online
 from ..online.step import Kind
 from ..online.steps_file import load
 from ..operations import CreateIfMissing
-from ..recovery import command as manage_command
 from ..settings import RoundSettings
 from ..stages.config import enabled
 from ..stages.inference import Inference, Origin
+from ..suggestion import command as manage_command
 from ..take_back.advice import TAKE_BACK
 from ..take_back.missing import missing_in
 from . import config, problems
@@ -48,6 +48,7 @@ class Keeper:
         self._is_supported = self._connection.vendor == "postgresql"
         self._is_first_deployment: Optional[bool] = None
         self._has_advised = False
+        self._reverts = False
         defaults = rounds or RoundSettings
         self._store = Store(self._connection, defaults.application, self._config, defaults.lock_patience)
 
@@ -180,20 +181,32 @@ class Keeper:
     def advise_on_revert(self, is_pre_deploy: bool) -> None:
         """Before a revert with regions, once. It never fails."""
         rounds, options = self._rounds, self._options
+        self._reverts = True
         if self._has_advised or not rounds or not rounds.regions or options.get("fake") or not options.get("migration_name"):
             return
         self._has_advised = True
-        with suppress(Trouble, SyzygyError):
-            if not self._is_gate_paused():
-                self._warn(
-                    "a scheduled run of the newer release would apply the reverted migrations again. To prevent that, run: "
-                    f'syzygy presence gate --pause --reason "..."{self._target_flag()}'
-                )
         if not is_pre_deploy and not options.get("ignore_gate"):
             self._say(
                 "this revert may wait for other regions, and for the newer release to stop. To take back only the post-deploy "
                 "migrations, while that release serves, run: "
                 + manage_command(options, "migrate", options["app_label"], options["migration_name"], "--pre-deploy")
+            )
+
+    def advise_after_revert(self) -> None:
+        """Says how to end the daemon's pause, if this command has reverted migrations. It never fails."""
+        if not self._reverts or not self._rounds or self._options.get("fake"):
+            return
+        flags = f'--reason "..."{self._target_flag()}'
+        with suppress(Trouble, SyzygyError):
+            if self._is_gate_paused():
+                return self._say(
+                    "post-deploy migrations are paused, so that no scheduled run applies the reverted ones again. Correct them, and deploy "
+                    f"that in every region. To resume afterwards, as an operator, run: syzygy presence gate --resume {flags}"
+                )
+        if self._rounds.regions:  # a released daemon, or a revert that it has not seen
+            self._warn(
+                "the daemon has not confirmed a pause, so a scheduled run of the newer release may apply the reverted migrations again. "
+                f"To prevent that, as an operator, run: syzygy presence gate --pause {flags}"
             )
 
     def warn_about_pending(self) -> None:
