@@ -86,7 +86,7 @@ class Django(Project):
         return self._given
 
     def _generate(self, name: str) -> None:
-        replies = {r"\[y/N\] $": "y\n", r"Rename the column\s+Select an option: $": "2\n", r"Select an option: $": "1\n"}
+        replies = {r"\[y/N\] $": "y\n", r"Rename the column.*\s+Select an option: $": "2\n", r"Select an option: $": "1\n"}
         for answer in self._answers:
             if subject_of(answer) == "--default":
                 replies[r">>> $"] = shlex.split(answer)[1].partition("=")[2] + "\n"

@@ -11,8 +11,12 @@ from .config import Key
 from .inference import Inference
 from .losses import ANSWERS, LATE_KEY, Loss, losses
 
-_LATER = "Write the migration, and decide later"
-_KEY_CHOICES = [_LATER, "After the deployment: new code works without the key", "Before the deployment: old code writes no duplicates"]
+_LATER = "Write the migration, and decide later; syzygylint then asks again"
+_KEY_CHOICES = [
+    _LATER,
+    "If new code works without the key, add the key after the deployment",
+    "If old code writes no duplicates, add the key before the deployment, so that new code can rely on the key",
+]
 
 
 class Interview:
@@ -43,7 +47,7 @@ class Interview:
         early = []
         for loss, operation in questions:
             choice = (
-                self._choose(f"This change {loss.why}.\nWhen is the key to be added?", _KEY_CHOICES)
+                self._choose(f"This change {loss.why}.\nShould the key reject duplicates already while old code runs?", _KEY_CHOICES)
                 if operation and loss.rule == LATE_KEY
                 else 1
             )
@@ -72,8 +76,12 @@ class Interview:
         return list(dict.fromkeys(text for operation, text in self._comments if operation in migration.operations))
 
     def _reason_for(self, loss: Loss) -> Optional[str]:
-        choices = [_LATER, f"Give a reason why {ANSWERS[loss.rule][1]}", "Quit, and change the release"]
-        choice = self._choose(f"{'.'.join(loss.key)} {loss.why}.\n{INSTEAD[loss.rule]}\nPlease select:", choices)
+        choices = [
+            _LATER,
+            f"If {ANSWERS[loss.rule][1]}, keep this change, and give a reason",
+            "To keep the data, quit, and change the release as described above",
+        ]
+        choice = self._choose(f"{'.'.join(loss.key)} {loss.why}.\n{INSTEAD[loss.rule]}\nMay the release lose this data?", choices)
         if choice == 3:
             raise SystemExit(3)  # as in Django's prompts
         if choice == 1:

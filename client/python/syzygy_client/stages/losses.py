@@ -27,10 +27,10 @@ LISTED_MAX = 3
 
 # By rule: the name in the ignore comment that answers it, and what that comment claims.
 ANSWERS = {
-    UNEXPLAINED: ("dropped-data", "its values may go"),
-    STALE_COPY: (STALE_COPY, "nothing writes it during the rollout, or the two are unrelated"),
+    UNEXPLAINED: ("dropped-data", "the removed values may be lost"),
+    STALE_COPY: (STALE_COPY, "nothing writes the source during the rollout, or the copy is unrelated to the removal"),
     LATE_COPY: (LATE_COPY, "nothing writes the source or the target during the rollout"),
-    CONTENT_TYPE: (CONTENT_TYPE, "nothing uses its content type"),
+    CONTENT_TYPE: (CONTENT_TYPE, "nothing uses the model's content type"),
     LATE_KEY: (LATE_KEY, "new code works without the key"),
 }
 _ABOUT_COPIES = {STALE_COPY, LATE_COPY, "fill-loses-writes", "one-way-copy", "overwritten-writes"}

@@ -35,7 +35,10 @@ DEFAULT_CHOICES = [
     "Quit, and add a default to the field in an earlier release",
     "Make the column nullable (old code reads None from those rows)",
 ]
-RENAME_CHOICES = ["Quit, and set db_column in the model", "Rename the column"]
+RENAME_CHOICES = [
+    "Quit, and set db_column in the model, if only the code needs the new name. The table stays unchanged.",
+    "Rename the column, if the database needs the new name too. The migration copies every row.",
+]
 _ATTRIBUTES = ("stage", GENERATED, QUESTION, "finishes", "finished_by")
 
 
@@ -111,7 +114,9 @@ class SplitsMigrations(BaseCommand):
         )
         if self.interactive and not self.dry_run:
             try:
-                choice = InteractiveMigrationQuestioner(prompt_output=self.log_output)._choice_input("Please select:", RENAME_CHOICES)
+                choice = InteractiveMigrationQuestioner(prompt_output=self.log_output)._choice_input(
+                    "Must the column get the new name too?", RENAME_CHOICES
+                )
             except EOFError:
                 self.log("")
                 return
@@ -144,7 +149,9 @@ class SplitsMigrations(BaseCommand):
         questioner = InteractiveMigrationQuestioner(prompt_output=self.log_output)
         question = f"The NOT NULL field {label} is removed after the deployment. Until then, new code needs a default for its column."
         try:
-            choice = questioner._choice_input(f"{question}\nPlease select a fix:", DEFAULT_CHOICES)
+            choice = questioner._choice_input(
+                f"{question}\nWhich value should old code read from the rows that new code inserts?", DEFAULT_CHOICES
+            )
             if choice == 2:
                 raise SystemExit(3)  # as in Django's prompts
             return questioner._ask_default() if choice == 1 else None
