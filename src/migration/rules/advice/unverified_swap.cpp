@@ -23,10 +23,12 @@ const Rule kUnverifiedSwap{
     .consequence = Consequence::kAdvice,
     .about_meaning = true,
     .tables = Tables::kAny,
-    .triggers = "The last file of a type change or bridged rename that an earlier syzygy split wrote.",
+    .triggers = "The last file of a type change or bridged rename that syzygy split 0.2.0+7143278 or earlier wrote.",
     .why =
         "The copy can miss rows: those hidden by row-level security, stored in child tables, changed by a later "
-        "trigger, or written by a replication session. The file drops the only correct values without noticing.",
+        "trigger, or written by a replication session. The file drops the only correct values without noticing. syzygy "
+        "migrate compares the columns first, but checks a volatile USING only for missing values, and converts times "
+        "in the time zone of its own session.",
     .safe =
         "Apply the file with this version of syzygy migrate, which compares the columns first. If you use another tool "
         "and none of the split files is applied yet, restore the original migration and run syzygy split again.",

@@ -88,7 +88,10 @@ const Rule kBackfillObstacle{
     .triggers =
         "A statement with -- syzygy:backfill on a table that has no key which stays unchanged, or whose triggers, "
         "foreign keys or functions make one batch depend on another.",
-    .why = "`syzygy migrate` refuses it when it gets there, after the earlier migrations of the release have run.",
+    .why =
+        "`syzygy migrate` refuses the backfill only after the earlier migrations of the release have run. Even an "
+        "accepted backfill differs from one statement: each batch sees other tables as they are at that moment, and "
+        "statement triggers fire once per batch. Dynamic SQL in a trigger or function is not inspected.",
     .safe =
         "Do what the message says. If that leaves a plain statement that is too slow, run it from a script, for one "
         "range of rows at a time.",

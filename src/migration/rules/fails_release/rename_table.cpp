@@ -36,7 +36,11 @@ const Rule kRenameTable{
     .ruling = {.instead = kKeepBothNames, .split_flags = "--bridge-renames", .changes_model = true},
     .sqlite = true,
     .triggers = "ALTER TABLE ... RENAME TO on a table in use.",
-    .why = "Neither stage is safe: old code uses only the old name, and new code only the new one.",
+    .why =
+        "Neither stage is safe: old code uses only the old name, and new code only the new one. syzygy split "
+        "--bridge-renames makes one name a view during the rollout. These fail on the view: TRUNCATE, COPY, ON "
+        "CONFLICT ON CONSTRAINT, system columns, MERGE before PostgreSQL 17, and selecting other columns with GROUP BY "
+        "the primary key.",
     .safe = R"sql(BEGIN;
 ALTER TABLE orders RENAME TO purchases;
 CREATE VIEW orders AS SELECT * FROM purchases;  -- automatically updatable
