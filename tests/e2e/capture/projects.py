@@ -1,10 +1,14 @@
 """A small project for each tool, with the same migrations in that tool's language."""
 
+import functools
 import os
+import shlex
 import subprocess
 import sys
 import textwrap
 from pathlib import Path
+
+from tests.frameworks.preload import preloaded
 
 from ..support import tools
 from ..support.processes import BOUND
@@ -62,8 +66,21 @@ class Project:
         path.write_text(f"{line}\n{path.read_text()}")
 
 
+@functools.cache
+def _forked_alembic() -> Path:
+    """A directory for PATH, whose `alembic` has already imported its libraries. A capture starts it four times."""
+    libraries = ("alembic.config", "asyncio", "psycopg", "sqlalchemy.orm", "sqlalchemy.dialects.postgresql")
+    python = preloaded("python", *libraries, PYTHONPATH=tools.alembic()) / "python"
+    script = python.with_name("bin") / "alembic"
+    script.parent.mkdir()
+    script.write_text(f'#!/bin/sh\nexec {shlex.join([str(python), f"{tools.alembic()}/bin/alembic"])} "$@"\n')
+    script.chmod(0o755)
+    return script.parent
+
+
 class Alembic(Project):
     name = "alembic"
+    is_forked = True  # then it is no child of syzygy, and gets no signal from it
     history = "SELECT version_num FROM alembic_version"
     starts_on_newer_history = False
     engine = """
@@ -120,7 +137,8 @@ class Alembic(Project):
         return ["alembic", "upgrade", "heads"]
 
     def environment(self) -> dict[str, str]:
-        return {"PYTHONPATH": tools.alembic(), "PATH": f"{tools.alembic()}/bin:{os.environ['PATH']}", "PYTHONDONTWRITEBYTECODE": "1"}
+        commands = _forked_alembic() if self.is_forked else f"{tools.alembic()}/bin"
+        return {"PYTHONPATH": tools.alembic(), "PATH": f"{commands}:{os.environ['PATH']}", "PYTHONDONTWRITEBYTECODE": "1"}
 
 
 class AsyncAlembic(Alembic):

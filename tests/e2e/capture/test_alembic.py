@@ -191,6 +191,7 @@ class ToolSteps(AlembicTest):
 
     def test_the_history_is_not_locked_for_ever_if_the_tool_hangs(self) -> None:
         project, database = self.applied("rebuild")
+        project.is_forked = False
         project.put("alembic/env.py", "import signal; signal.pause()")
         self.ends(80, project.syzygy("migrate", "--local", "--lock-patience", "1s", database=database), "ran for 1 s", "was not started")
 
@@ -199,6 +200,7 @@ class ToolSteps(AlembicTest):
         project.write(2, "top_up", 'print("no such luck"); raise SystemExit(255)')
         self.ends(80, project.syzygy("migrate", "--local", database=database), "no such luck", "has not recorded r2")
 
+        project.is_forked = False
         project.write(2, "top_up", 'op.execute("SELECT pg_sleep(1000)")')
         command = ["env", "-C", str(project.root), os.environ["SYZYGY"], "migrate", "--local"]
         applier = Process(command, str(project.root / "log"), env={**os.environ, **project.environment(), "DATABASE_URL": database})
@@ -215,6 +217,7 @@ class ToolSteps(AlembicTest):
 
     def test_a_tool_that_was_killed_does_not_run_again_by_itself(self) -> None:
         project, database = self.applied("top_up")
+        project.is_forked = False
         project.write(2, "top_up", "import os; os.kill(os.getpid(), 9)")
         self.ends(80, project.syzygy("migrate", "--local", database=database), "a signal ended it")
         project.write(2, "top_up")

@@ -5,10 +5,9 @@ import re
 import shlex
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
-from .forked import ForkedProcess
+from .forked import run_forked
 from .rounds import RoundsCase
 from .staged import STAGES
 
@@ -37,19 +36,12 @@ class DeveloperCase(RoundsCase):
         """Keeps the project as it is now, for `manage(release=…)`."""
         shutil.copytree(self.root, self.root / "images" / release, ignore=shutil.ignore_patterns("images"))
 
-    def manage(self, *words, code=0, release="", region="eu", answers=None, **environment):
+    def manage(self, *words, code=0, release="", region="eu", answers="", **environment):
         env = {**self.site.environment(region), "SYZYGY_RELEASE": release, **environment}
         command = [str((self.root / "images" / release if release else self.root) / "manage.py"), *words]
-        if answers is None:
-            process = ForkedProcess("developer", command, str(self.root / "log"), env)
-            self.site.processes.append(process)
-            result, said = process.wait(), process.output()
-        else:
-            done = subprocess.run(
-                [sys.executable, *command], env=env, input=answers, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
-            )
-            result, said = done.returncode, done.stdout
-        self.assertEqual(result, code, said)
+        done = run_forked(command, "/", env, answers, merged=True)
+        said = done.stdout
+        self.assertEqual(done.returncode, code, said)
         self.assertNotIn("Traceback", said)
         return said
 

@@ -1,4 +1,4 @@
-"""Imports Django once, and forks a process for each script that forked.py asks for. Importing is most of what a manage.py costs.
+"""Imports Django and the client once, and forks a process for each script that forked.py asks for. Importing is most of what a manage.py costs.
 
 Standard input is a socket. Each request is a line of JSON on a socket of its own, which arrives as a file descriptor and is answered with two
 lines: the process ID and the exit code. When standard input closes, the server kills its process group, so no script outlives the test.
@@ -12,8 +12,11 @@ import runpy
 import signal
 import socket
 import sys
+from contextlib import suppress
 
-# Nothing that reads settings or the environment on import, and not the client under test.
+from ..support.quick_exit import run_and_exit
+
+# Nothing that reads settings or the environment on import.
 PRELOADED = (
     "django.core.management.commands.migrate",
     "django.db.backends.postgresql.base",
@@ -21,6 +24,23 @@ PRELOADED = (
     "django.urls",
     "django.utils.log",
     "http.client",
+    "django.core.management.commands.makemigrations",
+    "django.middleware.csrf",
+    "django.template.defaulttags",
+    "django.views.generic",
+    "urllib.request",
+)
+# The client, without its commands, whose base classes depend on the installed apps. test_presence.py and tests/frameworks import it normally.
+_CLIENT = (
+    "apps",
+    "dropped.keeper",
+    "lint.project",
+    "lint.report",
+    "online.executor",
+    "recovery",
+    "regions",
+    "stages.writing",
+    "take_back.command",
 )
 
 
@@ -49,30 +69,38 @@ def fork_and_report(channel: socket.socket) -> None:
     channel.close()
 
 
-def become(arguments: list[str], environment: dict[str, str], log: str) -> None:
+def become(arguments: list[str], environment: dict[str, str], directory: str, streams: list[str]) -> None:
     """Gives this process what `python SCRIPT ARGUMENT...` would have."""
-    for path, flags, targets in ((os.devnull, os.O_RDONLY, [0]), (log, os.O_WRONLY, [1, 2])):
-        descriptor = os.open(path, flags)
-        for target in targets:
-            os.dup2(descriptor, target)
+    for target, path in enumerate(streams):
+        descriptor = os.open(path, os.O_WRONLY | os.O_APPEND if target else os.O_RDONLY)
+        os.dup2(descriptor, target)
         os.close(descriptor)
+    os.chdir(directory)
     os.environ.clear()
     os.environ.update(environment)
     sys.argv = arguments
-    sys.path[:0] = [os.path.dirname(arguments[0]), *environment["PYTHONPATH"].split(os.pathsep)]
+    sys.path.insert(0, os.path.abspath(os.path.dirname(arguments[0])))
 
 
 def main() -> None:
-    del sys.path[0]  # this directory has a module `shop`
+    # The arguments are the scripts' PYTHONPATH, which may have another package named `tests`.
+    sys.path[:1] = map(os.path.abspath, sys.argv[1:])
+    for name in [name for name in sys.modules if name.partition(".")[0] == "tests"]:
+        del sys.modules[name]
+    gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
+    for name in _CLIENT:
+        with suppress(ModuleNotFoundError):  # a released client has fewer modules
+            importlib.import_module(f"syzygy_client.{name}")
     gc.freeze()  # or each child's collector would copy every page
+    gc.enable()
     channel = serve()
     with channel.makefile() as lines:
         request = json.loads(lines.readline())
     fork_and_report(channel)
     become(**request)
-    runpy.run_path(sys.argv[0], run_name="__main__")
+    run_and_exit(lambda: runpy.run_path(sys.argv[0], run_name="__main__"))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """Python scripts that start from a process which has already imported Django (fork_server.py). Any thread may start one."""
 
 import atexit
+import itertools
 import json
 import os
 import select
@@ -8,45 +9,48 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 from collections.abc import Mapping
 from functools import cached_property
 from pathlib import Path
 
-from ..support.processes import Process
+from ..support.processes import BOUND, Process
 
-_servers: dict[str, socket.socket] = {}
+_servers: dict[tuple[str, str], socket.socket] = {}  # by name and PYTHONPATH
 _lock = threading.Lock()
+_in_turn = itertools.cycle(("eu-west", "us-east"))  # consecutive commands have different hash seeds, as they would without a fork
 
 
-def _start_server() -> socket.socket:
+def _start_server(path: str) -> socket.socket:
     ours, theirs = socket.socketpair()
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     with theirs:
-        command = [sys.executable, "-B", "-u", str(Path(__file__).with_name("fork_server.py"))]
-        server = subprocess.Popen(command, stdin=theirs, env=environment, cwd="/", start_new_session=True)
+        command = [sys.executable, "-B", "-u", "-m", f"{__package__}.fork_server", *path.split(os.pathsep)]
+        server = subprocess.Popen(command, stdin=theirs, env=environment, cwd=Path(__file__).parents[3], start_new_session=True)
     atexit.register(server.wait)
     atexit.register(ours.shutdown, socket.SHUT_RDWR)  # runs first
     return ours
 
 
-def _connect(server: str) -> socket.socket:
+def _connect(name: str, path: str) -> socket.socket:
     ours, theirs = socket.socketpair()
     with _lock, theirs:
-        if server not in _servers:
-            _servers[server] = _start_server()
-        socket.send_fds(_servers[server], [b"."], [theirs.fileno()])
+        if (name, path) not in _servers:
+            _servers[name, path] = _start_server(path)
+        socket.send_fds(_servers[name, path], [b"."], [theirs.fileno()])
     return ours
 
 
 class _Child:
     """The part of subprocess.Popen that the tests use, for a child of the fork server."""
 
-    def __init__(self, server: str, arguments: list[str], environment: Mapping[str, str], log: str) -> None:
+    def __init__(self, server: str, arguments: list[str], environment: Mapping[str, str], directory: str, streams: list[str]) -> None:
         self.args = arguments
         self.returncode: int | None = None
-        with _connect(server) as channel:
-            channel.sendall(json.dumps({"arguments": arguments, "environment": environment, "log": log}).encode() + b"\n")
+        with _connect(server, environment["PYTHONPATH"]) as channel:
+            request = {"arguments": arguments, "environment": environment, "directory": directory, "streams": streams}
+            channel.sendall(json.dumps(request).encode() + b"\n")
             self._replies = channel.makefile("rb", buffering=0)
 
     @cached_property
@@ -95,4 +99,20 @@ class ForkedProcess(Process):
     def __init__(self, server: str, arguments: list[str], log: str, env: Mapping[str, str]) -> None:
         self._log = log
         Path(log).write_bytes(b"")
-        self.popen = _Child(server, arguments, env, log)
+        self.popen = _Child(server, arguments, env, "/", [os.devnull, log, log])
+
+
+def run_forked(
+    arguments: list[str], cwd: str, env: Mapping[str, str], answers: str = "", merged: bool = False
+) -> subprocess.CompletedProcess[str]:
+    """Runs a script like ForkedProcess, to its end. `answers` are its input. If `merged`, its errors are part of its output."""
+    with tempfile.TemporaryDirectory() as directory:
+        given, out, err = (Path(directory, name) for name in ("in", "out", "err"))
+        given.write_text(answers)
+        out.touch()
+        err.touch()
+        child = _Child(next(_in_turn), arguments, env, cwd, [str(given), str(out), str(out if merged else err)])
+        try:
+            return subprocess.CompletedProcess(arguments, child.wait(2 * BOUND), out.read_text(), err.read_text())
+        finally:
+            child.kill()

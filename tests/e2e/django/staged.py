@@ -1,11 +1,10 @@
 """A base for tests that run one command at a time in a project with SYZYGY_STAGES, whose first migration is applied."""
 
-import subprocess
-import sys
 import unittest
 
 from ..support.daemon import Daemon
 from ..support.postgres import Postgres
+from .forked import run_forked
 from .shop import INITIAL, SETTINGS, Shop
 
 STAGES = SETTINGS + "SYZYGY_STAGES = True\n"
@@ -29,8 +28,7 @@ class StagedTest(unittest.TestCase):
 
     def manage(self, *words: str, code: int = 0, answers: str = "", **environment: str) -> str:
         env = {**self.shop.environment("eu-west"), **environment}
-        command = [sys.executable, "manage.py", *words]
-        done = subprocess.run(command, cwd=self.shop.scratch.path, env=env, capture_output=True, text=True, input=answers)
+        done = run_forked(["manage.py", *words], self.shop.scratch.path, env, answers)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         self.assertNotIn("Traceback", done.stderr)
         return done.stdout + done.stderr

@@ -8,6 +8,7 @@ import unittest
 from typing import Any, Dict, List
 
 from ..support.processes import ScratchDirectory
+from .forked import run_forked
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "client", "python")
 SETTINGS = """
@@ -58,9 +59,9 @@ class LintTest(unittest.TestCase):
         return scratch.path
 
     def lint(self, project: str, *arguments: str, **environment: str) -> "subprocess.CompletedProcess[str]":
-        command = [sys.executable, "-B", "manage.py", "syzygylint", *arguments]
+        command = ["manage.py", "syzygylint", *arguments]
         env: Dict[str, str] = {**os.environ, "PYTHONPATH": CLIENT, "XDG_CACHE_HOME": os.path.join(project, ".cache"), **environment}
-        return subprocess.run(command, cwd=project, env=env, capture_output=True, text=True, timeout=120)
+        return run_forked(command, project, env)
 
     def findings(self, done: "subprocess.CompletedProcess[str]") -> List[Dict[str, Any]]:
         self.assertIn(done.returncode, (0, 1), done.stderr)

@@ -5,13 +5,14 @@ Run by ctest (e2e_django) through in_venv.py. $SYZYGYD names the daemon.
 
 import os
 import subprocess
-import sys
 import unittest
 from typing import Any, Dict, List, Tuple
 
 from tests.e2e.support.daemon import Daemon, get_json
 from tests.e2e.support.postgres import Postgres
 from tests.e2e.support.processes import Process, ScratchDirectory, wait_until
+
+from .forked import ForkedProcess
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CLIENT = os.path.join(HERE, "..", "..", "..", "client", "python")
@@ -50,8 +51,8 @@ class MigrateTest(unittest.TestCase):
             "SYZYGY_PARTY": party,
             **environment,
         }
-        command = [sys.executable, os.path.join(HERE, "project", "manage.py"), "migrate", "--quorum", str(quorum), *arguments]
-        process = Process(command, os.path.join(self.logs.path, f"{party}-{len(os.listdir(self.logs.path))}"), env=env)
+        command = [os.path.join(HERE, "project", "manage.py"), "migrate", "--quorum", str(quorum), *arguments]
+        process = ForkedProcess(party, command, os.path.join(self.logs.path, f"{party}-{len(os.listdir(self.logs.path))}"), env=env)
         self.addCleanup(process.stop, 9)
         return process
 

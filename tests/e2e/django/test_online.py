@@ -36,11 +36,13 @@ class OnlineTest(StagedTest):
         self.execute("INSERT INTO shop_order (note) SELECT n FROM generate_series(1, 3000) n")
 
     def manage(self, *words: str, code: int = 0, answers: str = "", **environment: str) -> str:
-        """Starts faster if there is no prompt to answer."""
+        """Unless there is a prompt to answer, it runs outside the project's directory, and keeps output and errors in order."""
         if answers:
             return super().manage(*words, code=code, answers=answers, **environment)
         root = Path(self.shop.scratch.path)
-        process = ForkedProcess("eu", [str(root / "manage.py"), *words], str(root / "log"), {**self.shop.environment("eu"), **environment})
+        process = ForkedProcess(
+            "eu-west", [str(root / "manage.py"), *words], str(root / "log"), {**self.shop.environment("eu"), **environment}
+        )
         self.assertEqual(process.wait(), code, process.output())
         return process.output()
 

@@ -6,7 +6,6 @@ binaries.
 
 import json
 import os
-import subprocess
 import sys
 import unittest
 from typing import Any, Dict, List, Tuple
@@ -14,6 +13,7 @@ from typing import Any, Dict, List, Tuple
 from ..support.daemon import Daemon, get_json
 from ..support.postgres import Postgres
 from ..support.processes import Process, wait_until
+from .forked import run_forked
 from .shop import INITIAL, PARTIES, SETTINGS, Shop
 
 # For each model: its field before and after the change, and the value to write where the field has no default.
@@ -116,7 +116,7 @@ class OracleTest(unittest.TestCase):
 
     def python(self, shop: Shop, *arguments: str, code: int = 0, answers: str = "") -> str:
         env = {**shop.environment("eu-west"), "XDG_CACHE_HOME": shop.scratch.path}
-        done = subprocess.run([sys.executable, *arguments], cwd=shop.scratch.path, env=env, capture_output=True, text=True, input=answers)
+        done = run_forked(list(arguments), shop.scratch.path, env, answers)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
@@ -125,7 +125,8 @@ class OracleTest(unittest.TestCase):
 
     def failing(self, shop: Shop, release: int) -> List[str]:
         shop.write("shop/models.py", models_of(release))
-        names: List[str] = json.loads(self.python(shop, "-c", WRITE))
+        shop.write("write.py", WRITE)
+        names: List[str] = json.loads(self.python(shop, "write.py"))
         return names
 
     def files(self, shop: Shop) -> List[str]:

@@ -1,13 +1,12 @@
 """`migrate --pre-deploy` and `check` without django-syzygy, on a real daemon and PostgreSQL. $SYZYGYD and $SYZYGY name the binaries."""
 
-import subprocess
-import sys
 import unittest
 from typing import Dict, List
 
 from ..support.daemon import Daemon, get_json
 from ..support.postgres import Postgres
 from ..support.processes import SLOWNESS, wait_until
+from .forked import run_forked
 from .shop import FILL, INITIAL, SETTINGS, Shop
 
 ADD = 'migrations.AddField("Order", "size", models.IntegerField(null=True))'
@@ -37,7 +36,7 @@ class StagesTest(unittest.TestCase):
 
     def manage(self, shop: Shop, *arguments: str, code: int = 0, **environment: str) -> str:
         env = {**shop.environment("eu-west"), **environment}
-        done = subprocess.run([sys.executable, "manage.py", *arguments], cwd=shop.scratch.path, env=env, capture_output=True, text=True)
+        done = run_forked(["manage.py", *arguments], shop.scratch.path, env)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         self.assertNotIn("Traceback", done.stderr)
         return done.stdout + done.stderr

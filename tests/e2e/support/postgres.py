@@ -17,6 +17,7 @@ from .processes import Process, ScratchDirectory, free_port, listens, wait_until
 from .small_disk import SmallDisk
 
 _TEMPLATES = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..", "build", "initdb"))
+_TEMPLATES_MAX = 8  # of 40 MB each; further servers run initdb
 _servers_created = itertools.count()
 
 
@@ -67,9 +68,10 @@ class Postgres:
         assert self._process.running(), f"PostgreSQL does not start:\n{self._process.output()}"
 
     def _create_data(self, initdb: List[str]) -> None:
-        """Most modules start one server, which is copied from an earlier run's initdb in a tenth of the time. Further servers run initdb,
-        because copies share their system identifier, by which Syzygy tells databases apart."""
-        template = None if self._disk or next(_servers_created) else _template(initdb[0])
+        """Copies an earlier run's initdb, in a tenth of the time. Each server of a process has its own template, because copies share
+        their system identifier, by which Syzygy tells databases apart."""
+        number = _TEMPLATES_MAX if self._disk else next(_servers_created)
+        template = f"{_template(initdb[0])}-{number}" if number < _TEMPLATES_MAX else None
         if template and os.path.exists(template):
             subprocess.run(["cp", "-a", template, self.data], check=True)
             return
