@@ -74,7 +74,7 @@ run_tests() {
 
 # build_and_test PRESET TARGET SECTION CTEST_ARGUMENT...: SECTION of packages.txt has the programs that the selected tests start.
 build_and_test() {
-  local preset=$1 target=$2 section=$3 labels
+  local preset=$1 target=$2 section=$3 labels began=$SECONDS
   shift 3
   install_packages build unit
   say "building"
@@ -84,6 +84,7 @@ build_and_test() {
   install_packages run demo "$section"
   install_tools "$labels"
   finish_build
+  echo "-- building and installing took $((SECONDS - began)) s"
   say "testing"
   run_tests "$preset" "$@"
 }
