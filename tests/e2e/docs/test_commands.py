@@ -1,4 +1,4 @@
-"""Runs each inline command of the README and docs/, and fails on a usage error.
+"""Runs each inline command of the README, docs/ and Django's pages, and fails on a usage error.
 
 Commands check their required flags only when they run, so each gets a project, a database and a daemon of its own."""
 
@@ -85,6 +85,12 @@ def inline_commands(text):
     return {" ".join(words) for words in spans if len(words) > 1 and words[0] in starts and words[1] != "="} - BENCHMARKS
 
 
+def commands_on(path):
+    """The inline commands of a page. On Django's pages, a bare `migrate` or `check` belongs to manage.py."""
+    is_django = path.is_relative_to(ROOT / "client/python")
+    return {span for span in inline_commands(path.read_text()) if span.startswith(PROGRAMS) or not is_django}
+
+
 def is_name(span):
     """Whether the span only names a command or its flags, as `split --stage` does."""
     _, arguments = command_and_arguments(span)
@@ -145,7 +151,8 @@ class InlineCommands(unittest.TestCase):
 
     def test_every_inline_command_is_accepted(self):
         pages = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
-        found = {span: path.name for path in pages if path.name != "reference.md" for span in inline_commands(path.read_text())}
+        pages += [ROOT / "client/python/README.md", *sorted((ROOT / "client/python/docs").glob("*.md"))]
+        found = {span: path.name for path in pages if path.name != "reference.md" for span in commands_on(path)}
         self.assertGreater(len(found), 50)
         for span, name in sorted(found.items()):
             with self.subTest(span, page=name):
