@@ -148,10 +148,7 @@ class StepsWait {
       if (lacks_reader()) failed.error().error.message += std::string("\n") + kReaderAdvice;
       return failed;
     }
-    if (BootClock::now() >= until_) {
-      unreachable_ = unreachable_ || (database_failed_ && !answered_);
-      return std::nullopt;
-    }
+    if (BootClock::now() >= until_) return std::nullopt;
     if (!std::exchange(unreachable_, true)) {
       context_.reporter.warn("the daemon is not responding (" + error.message + ")" +
                              (reader_ != nullptr ? "; checking the database instead" : "; retrying"));
@@ -263,7 +260,7 @@ class StepsWait {
   Attempt<void> give_up() const {
     context_.reporter.set_status("");
     std::string text = "timed out after " + duration_text(context_.config.timeout) + " (--timeout)";
-    if (unreachable_)
+    if (unreachable_ || (database_failed_ && !answered_))
       return exit_with(kExitDaemon,
                        text + "; the daemon is not responding. Check that syzygyd is running, or run syzygy doctor");
     const v1::Round* round = seen_ ? round_applying(*seen_, outstanding_) : nullptr;
