@@ -3,7 +3,7 @@
 # variable SYZYGY_TOKEN_FILE. Start each instance with `syzygy run -- COMMAND`, and the same SYZYGY_REGION and SYZYGY_RELEASE.
 #
 # Add an hourly pipeline schedule for the default branch. It applies the post-deploy migrations once the old release has stopped everywhere
-# and the hold has ended.
+# and the hold has ended. Only a deployment votes.
 #
 # By default, GitLab starts a region's waiting jobs in any order, so an older commit can deploy last. This file cannot set the order. After
 # the first pipeline, run this for each region:
@@ -18,7 +18,7 @@
   environment: $SYZYGY_REGION
   resource_group: $SYZYGY_REGION
   variables:
-    SYZYGY_RELEASE: $CI_COMMIT_SHA # a scheduled run votes only in a region that runs this release
+    SYZYGY_RELEASE: $CI_COMMIT_SHA
 
 .deploy:
   extends: .region

@@ -2,6 +2,9 @@
 #
 # For each cluster, change SYZYGY_PARTY. For each release, change the application's image (also in ROLLOUT_IMAGE), SYZYGY_RELEASE and the
 # Job's name. Keep the CronJob's name.
+#
+# The secret orders-reader lets pods start while the daemon is down. If the cluster has Argo Rollouts, let the Role list rollouts in the API
+# group argoproj.io.
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -131,9 +134,6 @@ spec:
             - --pre-deploy
             - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
-            # Overrides a development database in syzygy.toml.
-            - --database
-            - ""
           env:
             - name: SYZYGY_DAEMON
               value: "syzygyd.syzygy.svc:7411"
@@ -147,6 +147,11 @@ spec:
               value: /run/secrets/syzygy/ca.crt
             - name: SYZYGY_TOKEN_FILE
               value: /run/secrets/syzygy/token
+            - name: SYZYGY_DATABASE
+              valueFrom:
+                secretKeyRef:
+                  name: orders-reader
+                  key: url
           resources:
             requests:
               cpu: 10m
@@ -261,7 +266,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # Jobs are immutable, so each release needs a new name.
-  name: orders-migrate-4a1f17bb7a
+  name: orders-migrate-8f516093e9
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"
@@ -281,6 +286,9 @@ spec:
       labels:
         app.kubernetes.io/instance: orders
         app.kubernetes.io/name: syzygy-migrate
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
     spec:
       automountServiceAccountToken: false
       restartPolicy: Never
@@ -437,6 +445,9 @@ spec:
           labels:
             app.kubernetes.io/instance: orders
             app.kubernetes.io/name: syzygy-migrate
+          annotations:
+            cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+            karpenter.sh/do-not-disrupt: "true"
         spec:
           serviceAccountName: orders-after-3d26d78a47
           serviceAccount: orders-after-3d26d78a47 # unless Helm owns this deprecated alias too, it restores the name after a rollback
@@ -506,7 +517,7 @@ spec:
                 - |
                   set -eu
                   trap 'stopping=1' TERM
-                  stopping='' hint='' repeated=''
+                  stopping='' hint='' repeated='' vote=("$@")
                   spec='{{define "spec"}}{{$pod := .}}{{$target := ""}}{{$release := ""}}{{$sidecar := ""}}
                     {{- range .spec.containers}}{{$name := .name}}{{.image}}=
                       {{- range $pod.status.containerStatuses}}{{if eq .name $name}}{{.imageID}}{{end}}{{end}} {{end}}
@@ -514,12 +525,21 @@ spec:
                       {{- if eq .name "syzygy-wait" "syzygy-sidecar"}}{{range .env}}
                       {{- if eq .name "SYZYGY_TARGET"}}{{$target = .value}}{{else if eq .name "SYZYGY_RELEASE"}}{{$release = .value}}{{end}}
                     {{- end}}{{end}}{{end}}|{{$target}}|{{$release}}|{{$sidecar}}{{"\n"}}{{end}}'
-                  workload_rows='{{range .items}}{{.kind}}/{{.metadata.name}}|{{.metadata.generation}}|{{or .status.observedGeneration 0}}|
+                  workload_rows='{{range .items}}{{.kind}}/{{.metadata.name}}||{{.metadata.generation}}|{{or .status.observedGeneration 0}}|
                     {{- if eq .kind "DaemonSet"}}{{with .status}}
                       {{- .desiredNumberScheduled}}|{{.currentNumberScheduled}}|{{or .updatedNumberScheduled 0}}|{{or .numberAvailable 0}}{{end}}
                     {{- else}}{{.spec.replicas}}|{{or .status.replicas 0}}|{{or .status.updatedReplicas 0}}|{{or .status.availableReplicas 0}}
                     {{- end}}|{{template "spec" .spec.template}}{{end}}'
+                  rollout_rows='{{range .items}}{{with .spec.workloadRef}}{{.kind}}/{{.name}}{{end}}|{{or .status.workloadObservedGeneration ""}}|Rollout/
+                    {{- .metadata.name}}|
+                    {{- if .status.abort}}was aborted
+                    {{- else if ne (or .status.stableRS "none") (or .status.currentPodHash "")}}is not promoted
+                    {{- else if ne (or .status.phase "") "Healthy"}}is {{or .status.phase "not Healthy"}}
+                    {{- end}}|{{.metadata.generation}}|{{or .status.observedGeneration 0}}|{{if exists .spec "replicas"}}{{.spec.replicas}}{{else}}1{{end}}|
+                    {{- or .status.replicas 0}}|{{or .status.updatedReplicas 0}}|{{or .status.availableReplicas 0}}|
+                    {{- with .spec.template}}{{template "spec" .}}{{else}}{{"\n"}}{{end}}{{end}}'
                   pod_rows='{{range .items}}{{.metadata.name}}|{{range .metadata.ownerReferences}}{{if .controller}}{{.kind}}/{{.name}}{{end}}{{end}}|
+                    {{- range $label, $_ := .metadata.labels}}{{if eq $label "rollouts-pod-template-hash"}}Rollout{{end}}{{end}}|{{or .spec.restartPolicy "Always"}}|
                     {{- or .metadata.deletionTimestamp ""}}|{{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}|
                     {{- range .status.initContainerStatuses}}{{.imageID}} {{end}}{{range .status.containerStatuses}}{{.imageID}} {{end}}|
                     {{- template "spec" .}}{{end}}'
@@ -529,6 +549,21 @@ spec:
                     [ -z "$hint" ] || echo "hint: $hint"
                     exit 0
                   }
+                  cannot_check() {
+                    echo "error: cannot check the rollout: $1"
+                    echo "hint: $2"
+                    exit 1
+                  }
+                  pipeline_command() {
+                    local word words=() quorum=${SYZYGY_QUORUM:-}
+                    for word in "${vote[@]}"; do
+                      [[ $word != --quorum* ]] || quorum=
+                      [[ $word == --dir=* ]] || words+=("$word")
+                    done
+                    printf '%q ' "${words[@]}" ${quorum:+"--quorum=$quorum"} ${SYZYGY_REGIONS:+"--regions=$SYZYGY_REGIONS"} \
+                      "--target=$SYZYGY_TARGET" "--region=${SYZYGY_PARTY:-REGION}" "--release=$SYZYGY_RELEASE"
+                    echo --deployed
+                  }
                   withdraw_vote() {
                     local answer
                     if answer=$(syzygy vote --withdraw --reason "$*" --output json 2>&1); then
@@ -536,7 +571,8 @@ spec:
                     elif [[ ! $answer =~ (VOTE|TARGET)_UNKNOWN ]]; then
                       echo "error: could not withdraw this region's vote, although $*"
                       echo "detail: $answer"
-                      echo "hint: another region may apply the post-deploy migrations. To stop that, run syzygy presence gate --pause."
+                      echo "hint: another region may apply the post-deploy migrations. To stop that, an operator can run: syzygy presence gate --pause" \
+                        "--target $SYZYGY_TARGET --reason 'old code is running'"
                       exit 1
                     fi
                     skip_vote "$@"
@@ -581,9 +617,50 @@ spec:
                     hint="deploy or roll back with the chart. If the application's image does belong to $release, list it in syzygy.postDeploy.rollout.images."
                     withdraw_vote "$1 is labelled as release $release, but runs $wrong instead of $ROLLOUT_IMAGE"
                   }
+                  add_rollouts() {
+                    local answer selected deployments=$rows source observed_source source_row source_generation template
+                    local retry='check the API server. The next scheduled run tries again.'
+                    answer=$(list --raw /apis/argoproj.io/v1alpha1 2>&1) || [[ $answer == *'(NotFound)'* ]] || cannot_check "$answer" "$retry"
+                    [[ $answer == *'"rollouts"'* ]] || return 0
+                    if ! answer=$(list rollouts.argoproj.io -o go-template="$spec$rollout_rows" 2>&1); then
+                      [[ $answer == *'(Forbidden)'* ]] || cannot_check "$answer" "$retry"
+                      forbidden=1
+                      return
+                    fi
+                    selected=$answer
+                    if [[ -n $ROLLOUT_SELECTOR && -n $answer ]]; then
+                      selected=$(list rollouts.argoproj.io --selector "$ROLLOUT_SELECTOR" -o go-template="$spec$rollout_rows")
+                      deployments=$(list deployments.apps -o go-template="$spec$workload_rows")
+                    fi
+                    while IFS='|' read -r source observed_source name state generation observed wanted existing updated available template; do
+                      [[ $name == Rollout/* && ($selected == *"$name|"* || (-n $source && $rows == *"$source|"*)) ]] || continue
+                      if [ -n "$source" ]; then
+                        source_row=$(grep -F "$source|" <<<"$deployments") || continue
+                        IFS='|' read -r _ _ source_generation _ _ _ _ _ template <<<"$source_row"
+                        [ "${observed_source:-$source_generation}" = "$source_generation" ] || state="has not processed the change to $source"
+                        referenced[$source]=1
+                      fi
+                      rows+=$'\n'"$name|$state|$generation|$observed|$wanted|$existing|$updated|$available|$template"
+                    done <<<"$answer"
+                  }
+                  require_controllers() {
+                    local grant="set syzygy.postDeploy.rollout.argo=true. If you manage the Role yourself, let it list rollouts in the API group argoproj.io."
+                    [[ $unchecked != Rollout/* || (-z $forbidden && ${ROLLOUT_ARGO:-} != false) ]] || cannot_check "this job may not read $unchecked" "$grant"
+                    [[ -n $found$unchecked || -z $forbidden ]] ||
+                      cannot_check "this job may not list Argo Rollouts, and the application has no other workload with replicas" \
+                        "$grant If the application has no Rollout, set syzygy.postDeploy.rollout.argo=false instead."
+                    [[ -z $found || -n $unchecked ]] || return 0
+                    local problem="no workload in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
+                    [ -z "$unchecked" ] || problem="the application has pods of $unchecked, whose status this check does not read"
+                    cannot_check "$problem" "the check reads the Deployments, StatefulSets, DaemonSets and Argo Rollouts that match syzygy.postDeploy.rollout.selector.
+                  For another controller, set syzygy.postDeploy.enabled=false, and vote from your pipeline once the release is fully promoted. In the release's
+                  checkout, with SYZYGY_DIR, SYZYGY_DATABASE and the daemon's settings, run:
+                    $(pipeline_command)
+                  Exit codes 85 and 86 mean that migrations must wait. To apply those later, schedule the same command without --deployed."
+                  }
                   check_rollout() {
-                    local rows image found='' pulled='' moving='' reasons=()
-                    local -A workloads=() reporting=() elsewhere=()
+                    local rows image found='' forbidden='' unchecked='' pulled='' moving='' reasons=()
+                    local -A workloads=() referenced=() reporting=() elsewhere=()
                     if [ -n "${ROLLOUT_POD:-}" ]; then
                       pulled=$(list pods --field-selector "metadata.name=$ROLLOUT_POD" \
                         -o 'jsonpath={.items[*].status.initContainerStatuses[?(@.name=="syzygy-migrations")].imageID}')
@@ -592,22 +669,25 @@ spec:
                       [ -z "$moving" ] || [ -n "$pulled" ] || reasons+=("the digest of $ROLLOUT_IMAGE is not known yet")
                     fi
                     rows=$(list deployments.apps,statefulsets.apps,daemonsets.apps --selector "$ROLLOUT_SELECTOR" -o go-template="$spec$workload_rows")
-                    while IFS='|' read -r name generation observed wanted existing updated available images target release sidecar; do
+                    [ "${ROLLOUT_ARGO:-}" = false ] || add_rollouts
+                    while IFS='|' read -r name state generation observed wanted existing updated available images target release sidecar; do
                       classify "$name"
                       [ -n "$version" ] || continue
                       [ "$version" = current ] || [ -n "$sidecar" ] || withdraw_vote "$name is configured for another release"
                       [ "$version" = current ] || reasons+=("$name is configured for another release")
-                      [[ $version == current || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
+                      [[ $version == current || -n ${referenced[$name]:-} || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
                       [ "$generation" = "$observed" ] || reasons+=("the controller has not processed the change to $name")
+                      [ -z "$state" ] || reasons+=("$name $state")
                       [ "$existing $updated $available" = "$wanted $wanted $wanted" ] ||
                         reasons+=("$name needs $wanted replicas and has $existing ($updated updated, $available available)")
-                      workloads[$name]=1 found=1
+                      workloads[$name]=1
+                      [[ -n $forbidden && $name == Deployment/* && $wanted == 0 ]] || found=1
                     done <<<"$rows"
                     rows=$(list pods --selector "${ROLLOUT_SELECTOR:+$ROLLOUT_SELECTOR,}app.kubernetes.io/name!=syzygy-migrate" \
                       --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o go-template="$spec$pod_rows")
-                    while IFS='|' read -r name owner deleted ready digests images target release sidecar; do
+                    while IFS='|' read -r name owner kind restart deleted ready digests images target release sidecar; do
                       classify "pod $name"
-                      [[ ! $owner =~ ^ReplicaSet/(.*)-[^-]*$ ]] || owner=Deployment/${BASH_REMATCH[1]}
+                      [[ ! $owner =~ ^ReplicaSet/(.*)-[^-]*$ ]] || owner=${kind:-Deployment}/${BASH_REMATCH[1]}
                       local managed=${workloads[${owner:-none}]:-}
                       [ -n "$version$managed" ] || continue
                       [ "$version" != other ] || [ -n "$sidecar$managed" ] || withdraw_vote "pod $name runs another release"
@@ -616,18 +696,14 @@ spec:
                       for image in $images; do [[ $image != "$ROLLOUT_IMAGE="?* || $image == *"${pulled##*:}" ]] || digests=; done
                       [[ -z $moving || $digests == *"${pulled##*:}"* ]] || reasons+=("pod $name does not run the image that $ROLLOUT_IMAGE now names")
                       [ -z "$deleted" ] || [ -n "$target" ] || reasons+=("pod $name is still terminating")
-                      [ "${#workloads[@]}" != 0 ] || [ "$ready" = True ] || reasons+=("pod $name is not ready")
-                      found=1
+                      [[ -n $managed$deleted || -z $owner || $restart != Always ]] || unchecked=$owner
                     done <<<"$rows"
                     for name in "${!elsewhere[@]}"; do
                       [ -z "${reporting[:${elsewhere[$name]}]:-}" ] || continue
                       withdraw_vote "$name is configured for another release, and no pod of that release is ready"
                     done
                     [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
-                    [ -z "$found" ] || return 0
-                    echo "error: cannot check the rollout: no workload or pod in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
-                    echo "hint: correct syzygy.postDeploy.rollout.selector, or see syzygy.postDeploy.rollout.enabled in the chart's values to vote without this check."
-                    exit 1
+                    require_controllers
                   }
                   [ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
                   [ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true

@@ -59,8 +59,8 @@ spec:
           image: registry.example.com/syzygy:0.4.0
           command:
             - syzygyd
-            - --http=0.0.0.0:7410
-            - --grpc=0.0.0.0:7411
+            - --http=:7410
+            - --grpc=:7411
             - --store=sqlite:/var/lib/syzygy
             - --tls-cert=/run/secrets/tls/tls.crt
             - --tls-key=/run/secrets/tls/tls.key
@@ -121,7 +121,9 @@ spec:
             secretName: syzygy-token
             defaultMode: 0440
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: state
       spec:
         accessModes:

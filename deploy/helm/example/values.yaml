@@ -13,6 +13,10 @@ syzygy:
   migrations:
     image: "{{ .Values.image }}"
   database:
-    secret: orders-database
+    secret: orders-database # the migrating role, for the Jobs only
+  # Lets pods start while the daemon is down. It may be the application's own secret. Its role needs only:
+  #   GRANT USAGE ON SCHEMA syzygy TO orders_app; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO orders_app;
+  reader:
+    secret: orders-reader
   postDeploy:
     hold: 2h

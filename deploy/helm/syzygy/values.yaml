@@ -32,7 +32,10 @@ migrations:
 database: # the secret with the database URL for the Jobs
   secret: ""
   key: url
-reader: # the secret with the URL of a role that can read the schema `syzygy`; lets pods start while the daemon is down
+# The secret with the database URL for the application's pods. Without it, no pod starts while the daemon is down or has lost its store.
+# It may be the application's own secret, but not that of the migrating role. Its role needs only:
+#   GRANT USAGE ON SCHEMA syzygy TO orders_app; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO orders_app;
+reader:
   secret: ""
   key: url
 
@@ -49,12 +52,15 @@ postDeploy:
   args: []
   annotations: {} # of the CronJob
   rollout:
-    # Vote only when this cluster's rollout is complete, and then as --deployed does. Other runs cannot vote in such a region, so after
-    # turning this off, run `syzygy presence forget REGION --reason "..."` once.
+    # Vote only when this cluster's rollout is complete, and then as --deployed does. Keep this on: without the check, a canary
+    # that later fails can vote, and a region that has voted with the check cannot vote until `syzygy presence forget REGION --reason "..."`.
     enabled: true
     selector: "" # a label selector that limits the check, if other applications in the namespace use the same image repository
     images: [] # templates: the release's images besides migrations.image, such as a worker's; needed if their tag is not the release's
-    createRole: true # false: grant the Jobs' service account `list` on pods, deployments, statefulsets and daemonsets yourself
+    # Argo Rollouts. auto: the Role covers them if Helm finds that kind in the cluster. true: the Role always does, as `helm template` needs.
+    # false: the application has no Rollout, so the check needs no permission for them.
+    argo: auto
+    createRole: true # false: grant the Jobs' service account `list` on pods, deployments, statefulsets, daemonsets and any Argo Rollouts yourself
 backfill: # a CronJob that works on the migrations marked `-- syzygy:backfill background`
   enabled: false
   schedule: "*/10 * * * *" # a run is skipped while the previous one is still working
@@ -66,7 +72,7 @@ wait:
   timeout: 30m
 sidecar:
   enabled: true
-  startWithin: 30s # if the daemon is unreachable, the application starts after this time
+  startWithin: 30s # if the daemon is unreachable, the application starts this long after `wait` has passed, which needs `reader`
   stateVolume: "" # a volume of the pod that outlives it and is not shared, such as a StatefulSet's claim; default: an emptyDir
 
 # For every container that this chart adds, in the Jobs and in the application's pods.
@@ -83,12 +89,12 @@ extraVolumeMounts: []
 jobs:
   # An existing service account. Default: the namespace's default account, and a new account for the post-deploy CronJob.
   serviceAccountName: ""
-  # How long a migration may continue after its pod is deleted by an upgrade or a node drain.
+  # How long a migration may continue after its pod is deleted by an upgrade or a node drain. The platform may allow less.
   terminationGracePeriodSeconds: 86400
   resources: {} # replaces `resources` for the container that migrates
   extraContainers: [] # such as a database proxy; they run as native sidecars, so that the Job can complete
   podLabels: {}
-  podAnnotations: {}
+  podAnnotations: {} # can override those that keep the cluster autoscaler and Karpenter from evicting a migration
   nodeSelector: {}
   tolerations: []
   affinity: {}

@@ -18,6 +18,10 @@ store:
   files: "" # a secret with password and certificate files, mounted at /run/secrets/store
 replicas: 1 # with a shared store, use 2 or more to survive the loss of a node
 
+# Counts an instance as stopped once it has been silent for this long, for example 30m, unless its target has its own setting. An instance that
+# is only cut off from the daemon expires too, so choose a time longer than any network partition. Empty: an operator must confirm the stop.
+expireAfter: ""
+
 tls:
   # A secret of type kubernetes.io/tls, valid for the name that clients use.
   secret: syzygy-tls

@@ -7,6 +7,7 @@ import base64
 import os
 import re
 import signal
+import socket
 import sqlite3
 import unittest
 from contextlib import closing
@@ -39,7 +40,7 @@ DAEMONS = {
     ",networkPolicy.metricsFrom[0].namespaceSelector.matchLabels.name=monitoring,extraArgs={--linger=30m},store.storageClass=fast",
     "configured": "config.text=linger = '30m',serviceAccount.create=true,extraVolumes[0].name=ca,extraVolumes[0].secret.secretName=ca"
     ",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/ca,extraInitContainers[0].name=proxy,annotations.a=b",
-    "reused values of 0.1.0": "config=null,serviceAccount=null,image.digest=null",
+    "reused values of 0.1.0": "config=null,serviceAccount=null,image.digest=null,expireAfter=null",
     "insecure": "insecure=true,networkPolicy.enabled=false",
 }
 
@@ -67,6 +68,14 @@ def backfill_of(manifests: List[Manifest]) -> Manifest:
 def release_of(manifests: List[Manifest]) -> str:
     env = pod_of(of_kind(manifests, "Job"))["containers"][0]["env"]
     return next(str(variable["value"]) for variable in env if variable["name"] == "SYZYGY_RELEASE")
+
+
+def loopback_hosts() -> List[str]:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return ["127.0.0.1"]
+    return ["127.0.0.1", "::1"]
 
 
 class RenderedTest(unittest.TestCase):
@@ -112,6 +121,7 @@ class RenderedTest(unittest.TestCase):
             "store.address=redis://x": "store.kind=shared",
             "tls.secret=": "insecure=true",
             "replica=2": "replica",
+            "expireAfter=soon": "expireAfter",
             "extraArgs={linger}": "extraArgs",
             "config.text=a,config.secret=b": "Use one of them",
         }.items():
@@ -136,7 +146,7 @@ class RenderedTest(unittest.TestCase):
             "",
             "syzygy.expect={eu-west,us-east}",
             "syzygy.region=us-east,syzygy.regions={eu-west,us-east}",
-            "syzygy.reader.secret=reader",
+            "syzygy.reader.secret=",
             "syzygy.daemon.secret=",
             "syzygy.sidecar.enabled=false,syzygy.wait.enabled=false",
             "syzygy.migrations.copyConfig=false,syzygy.postDeploy.rollout.enabled=false,syzygy.sidecar.stateVolume=state",
@@ -202,6 +212,53 @@ class RenderedTest(unittest.TestCase):
             volumes = [pod_of(of_kind(manifests, kind))["volumes"] for kind in ("Deployment", "Job", "CronJob")]
             self.assertEqual([[one["secret"]["secretName"] for one in pod if "secret" in one] for pod in volumes], expected, settings)
 
+    def test_the_applications_pods_never_get_the_migrating_roles_secret(self) -> None:
+        for settings, has_reader in {"": True, "syzygy.reader.secret=": False}.items():
+            deployment = yaml.dump(of_kind(charts.render("orders", "example", settings), "Deployment"))
+            self.assertNotIn("orders-database", deployment)
+            self.assertEqual("orders-reader" in deployment, has_reader)
+
+    def test_the_role_covers_rollouts_only_where_they_exist(self) -> None:
+        for argo, kind, covered in (
+            ("auto", "Application", False),
+            ("auto", "Rollout", True),
+            ("null", "Rollout", True),
+            ("true", "Application", True),
+            ("false", "Rollout", False),
+        ):
+            flags = (f"--api-versions=argoproj.io/v1alpha1/{kind}", f"--set=syzygy.postDeploy.rollout.argo={argo}")
+            self.assertEqual("resources: [rollouts]" in charts.helm("template", "orders", "example", *flags), covered, flags)
+
+    def test_autoscalers_do_not_evict_a_migration(self) -> None:
+        def annotations(**jobs: Manifest) -> List[Optional[Manifest]]:
+            """Of the pods that run the pre-deploy stage, the post-deploy stage and the backfills."""
+            manifests = charts.render("orders", "example", "syzygy.backfill.enabled=true", {"syzygy": {"jobs": jobs}})
+            specs = [one["spec"].get("jobTemplate", one)["spec"] for one in manifests if one["kind"].endswith("Job")]
+            return [spec["template"]["metadata"].get("annotations") for spec in specs]
+
+        kept = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false", "karpenter.sh/do-not-disrupt": "true"}
+        self.assertEqual(annotations(), [kept, kept, None])
+        own = {"cluster-autoscaler.kubernetes.io/safe-to-evict": "true"}
+        self.assertEqual(annotations(podAnnotations=own), [kept | own, kept | own, own])
+
+    def test_the_daemons_flags_follow_the_values(self) -> None:
+        for settings, expected in {
+            "": {"--http=:7410", "--grpc=:7411"},
+            "extraArgs={--http=0.0.0.0:7410}": {"--http=0.0.0.0:7410", "--grpc=:7411"},
+            "expireAfter=30m": {"--http=:7410", "--grpc=:7411", "--expire-after=30m"},
+        }.items():
+            (container,) = pod_of(of_kind(charts.render("syzygyd", "syzygyd", settings), "StatefulSet"))["containers"]
+            self.assertCountEqual([word for word in container["command"] if re.match("--(http|grpc|expire)", word)], expected)
+
+    def test_the_daemon_listens_on_ipv4_and_ipv6(self) -> None:
+        manifests = charts.render("syzygyd", "syzygyd", "insecure=true,expireAfter=30m")
+        with closing(Pod(pod_of(of_kind(manifests, "StatefulSet")), {}, {}, replace={":7410": ":0", ":7411": ":0"})) as pod:
+            daemon = pod.start()
+            ports = wait_until("the daemon serves", lambda: re.search(r"http=:([1-9]\d*) grpc=:(\d+)", daemon.output()))
+            for host in loopback_hosts():
+                for port in ports.groups():
+                    socket.create_connection((host, int(port)), BOUND).close()
+
     def test_the_rollout_check_has_one_writable_tmp(self) -> None:
         own = {"extraVolumes": [{"name": "own", "emptyDir": {}}], "extraVolumeMounts": [{"name": "own", "mountPath": "/tmp"}]}
         for name, values in {"syzygy-tmp": {}, "own": own}.items():
@@ -266,7 +323,7 @@ class RenderedTest(unittest.TestCase):
         self.assertNotIn("ServiceAccount", [manifest["kind"] for manifest in manifests])
         self.assertEqual(of_kind(manifests, "RoleBinding")["subjects"], [{"kind": "ServiceAccount", "name": "migrator"}])
         metadata = of_kind(manifests, "Job")["spec"]["template"]["metadata"]
-        self.assertEqual((metadata["labels"]["a"], metadata["annotations"]), ("1", {"b": "2"}))
+        self.assertEqual((metadata["labels"]["a"], metadata["annotations"]["b"]), ("1", "2"))
         for kind in ("Job", "CronJob"):
             pod = pod_of(of_kind(manifests, kind))
             self.assertEqual({key: pod[key] for key in scheduling}, scheduling)
@@ -299,7 +356,7 @@ class RenderedTest(unittest.TestCase):
         manifests = charts.render("syzygyd", "syzygyd", values={"insecure": True, "config": {"text": "no-such-key = 1"}})
         secret = of_kind(manifests, "Secret")
         secrets = {secret["metadata"]["name"]: {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}}
-        loopback = {"0.0.0.0:7410": nobody(), "0.0.0.0:7411": nobody()}
+        loopback = {":7410": nobody(), ":7411": nobody()}
         with closing(Pod(pod_of(of_kind(manifests, "StatefulSet")), {}, secrets, replace=loopback)) as pod:
             daemon = pod.start()
             self.assertEqual(daemon.wait(BOUND), 2)
@@ -325,7 +382,7 @@ class Region:
 
     def __init__(self, party: str, daemon: str, database: str) -> None:
         self.party, self.daemon = party, daemon
-        self.secrets = {"orders-database": {"url": database}}
+        self.secrets = {"orders-database": {"url": database}, "orders-reader": {"url": database}}
         self.pods: List[Pod] = []
         self.running: Optional[Pod] = None
         self.manifests: List[Manifest] = []
@@ -461,20 +518,28 @@ class PlayedTest(unittest.TestCase):
             "db/changes/0002_rename.sql": "ALTER TABLE users RENAME COLUMN email TO mail;",
             "db/changes/0003_draft.sql": "ALTER TABLE users ADD COLUMN draft text;",
         }
-        eu.upgrade("v2", files, "syzygy.migrations.path=/app/db/changes")
+        eu.upgrade("v2", files, "syzygy.migrations.path=/app/db/changes,syzygy.reader.secret=")
         self.assertEqual(self.columns(), "id mail")
 
     def test_pods_start_without_the_daemon_if_they_have_a_reader(self) -> None:
         eu = self.regions[0]
         eu.upgrade("v1", USERS)
-        eu.daemon = nobody()
-        eu.render("v1", USERS, "syzygy.reader.secret=orders-database,syzygy.sidecar.startWithin=1s")
-        self.assertTrue(eu.pod("Deployment").start().running())
+        del eu.secrets["orders-database"]
+        settings = "syzygy.sidecar.startWithin=1s,syzygy.wait.timeout=2s"
+        for outage in (self.daemon.empty_store, self.daemon.start):
+            outage()
+            eu.render("v1", USERS, settings)
+            self.assertTrue(eu.pod("Deployment").start().running())
+            eu.render("v2", PHONE, settings)
+            self.assertRaisesRegex(AssertionError, "timed out", eu.pod("Deployment").start)
+            eu.render("v1", USERS, f"{settings},syzygy.reader.secret=")
+            self.assertRaisesRegex(AssertionError, "set syzygy.reader.secret", eu.pod("Deployment").start)
 
     def on_postgres(self) -> Postgres:
         postgres = Postgres()
         self.addCleanup(postgres.close)
-        self.regions[0].secrets["orders-database"]["url"] = postgres.url
+        for secret in self.regions[0].secrets.values():
+            secret["url"] = postgres.url
         return postgres
 
     def test_flyway_conf_travels_with_the_migrations(self) -> None:

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import sqlite3
 import ssl
 import subprocess
@@ -13,6 +14,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from tests.e2e.kubernetes import argo
 from tests.e2e.kubernetes.cluster import Cluster, Namespace
 from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
 from tests.e2e.support.daemon import Daemon, get_json
@@ -64,7 +66,7 @@ class DocumentationTest(ClusterTest):
         shell("".join(re.findall(r"(?ms)^```sh\n(.*?)^```$", Path(ROOT, "docs", "kubernetes.md").read_text())))
         home, shop = Namespace(cluster, "syzygy"), Namespace(cluster, "shop")
         grpc = nobody()
-        loopback = {"0.0.0.0:7410": nobody(), "0.0.0.0:7411": grpc}
+        loopback = {":7410": nobody(), ":7411": grpc}
         daemon = self.enterContext(closing(Pod(home.new_pod(DAEMON)["spec"], {}, home.secrets(), replace=loopback))).start()
         wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
         self.assertTrue(daemon.running(), daemon.output())
@@ -78,12 +80,12 @@ class DocumentationTest(ClusterTest):
         )
         context = ssl.create_default_context(cadata=ca)
         context.check_hostname = False  # there is no cluster DNS
-        scrape = urllib.request.Request(f"https://{loopback['0.0.0.0:7410']}/metrics", headers={"Authorization": f"Bearer {token.strip()}"})
+        scrape = urllib.request.Request(f"https://{loopback[':7410']}/metrics", headers={"Authorization": f"Bearer {token.strip()}"})
         with urllib.request.urlopen(scrape, timeout=BOUND, context=context) as metrics:
             self.assertIn(b"syzygy_ready", metrics.read())
 
         secrets = shop.secrets()
-        secrets["orders-database"]["url"] = f"sqlite://{self.new_database()}"
+        secrets["orders-database"]["url"] = secrets["orders-reader"]["url"] = f"sqlite://{self.new_database()}"
         application = shop.new_pod(APPLICATION)["spec"]
         (address,) = [variable["value"] for variable in application["initContainers"][-1]["env"] if variable["name"] == "SYZYGY_DAEMON"]
         service = home.get("service", "syzygyd")
@@ -142,6 +144,16 @@ class DaemonTest(ClusterTest):
         charts.helm("--namespace", self.namespace.name, "rollback", "syzygyd")
         self.assertEqual(self.replace(second)["spec"]["containers"], first["spec"]["containers"])
 
+    def test_the_claim_template_is_stored_as_it_is_written(self) -> None:
+        """Argo CD reports any difference. Earlier charts omitted the two fields, and the template is immutable."""
+        current, earlier = (of_kind(charts.render("syzygyd", "syzygyd"), "StatefulSet") for _ in range(2))
+        written = {key: earlier["spec"]["volumeClaimTemplates"][0].pop(key) for key in ("apiVersion", "kind")}
+        for manifest in (earlier, current):
+            del manifest["metadata"]["namespace"]
+            self.namespace.kubectl("apply", "--server-side", "--filename=-", stdin=manifest)
+        (stored,) = self.namespace.get("statefulset", "syzygyd")["spec"]["volumeClaimTemplates"]
+        self.assertEqual({key: stored[key] for key in written}, written)
+
     def test_grow_the_volume(self) -> None:
         cluster.kubectl(
             "create",
@@ -169,7 +181,9 @@ class DaemonTest(ClusterTest):
             self.assertNotIn("state", [volume["name"] for volume in self.namespace.new_pod(DAEMON)["spec"]["volumes"]])
 
 
-class ApplicationTest(ClusterTest):
+class CronJobTest(ClusterTest):
+    """Installs the example chart, and runs its CronJob against a real daemon."""
+
     def setUp(self) -> None:
         self.namespace = self.new_namespace()
         self.daemon = self.enterContext(closing(Daemon()))
@@ -249,6 +263,18 @@ class ApplicationTest(ClusterTest):
         manifest = {"apiVersion": "v1" if kind == "Pod" else "apps/v1", "kind": kind, "metadata": {"name": name, "labels": labels}}
         self.namespace.kubectl("create", "--filename=-", stdin={**manifest, "spec": spec})
 
+    def voters(self) -> list[str]:
+        status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
+        return [
+            member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")
+        ]
+
+    def install_idle(self, image: str, *flags: str, **settings: Any) -> None:
+        values = {**self.values(image, regions=2, **settings), "replicas": 0}
+        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", *flags, values=values)
+
+
+class ApplicationTest(CronJobTest):
     def job(self) -> Manifest:
         (job,) = self.namespace.items("jobs")
         return job
@@ -313,16 +339,6 @@ class ApplicationTest(ClusterTest):
         """Runs the CronJob once. The release needs two regions, so that the vote stays."""
         self.namespace.kubectl("rollout", "status", "deployment/orders")
         return "not voting" not in self.run_cron_job()
-
-    def voters(self) -> list[str]:
-        status = syzygy("status", "--target", "orders-prod", "--daemon", self.daemon.grpc, "--output", "json")
-        return [
-            member["party"] for one in json.loads(status.out).get("rounds", []) for member in one.get("members", []) if member.get("absent")
-        ]
-
-    def install_idle(self, image: str, *flags: str, **settings: Any) -> None:
-        values = {**self.values(image, regions=2, **settings), "replicas": 0}
-        charts.helm("--namespace", self.namespace.name, "upgrade", "--install", "orders", "example", *flags, values=values)
 
     def test_the_images_must_confirm_the_release(self) -> None:
         self.migrate_to_v1()
@@ -470,7 +486,8 @@ class ApplicationTest(ClusterTest):
         self.install_v1_and_upgrade(postDeploy={"rollout": {"selector": "app=typo"}})
         self.assert_no_vote("cannot check the rollout", code=1)
         self.create("Pod", "typo", "orders:2")
-        self.assert_no_vote("pod typo is not ready")
+        self.namespace.mark_ready(self.namespace.new_pod("app=typo"))
+        self.assert_no_vote("cannot check the rollout", code=1)
         self.upgrade("orders:2", postDeploy={"rollout": {"createRole": False}})
         wait_until("the role is gone", lambda: not self.namespace.items("roles"))
         self.assert_no_vote("forbidden", code=1)
@@ -498,6 +515,133 @@ class ApplicationTest(ClusterTest):
         self.assertEqual(pod_of(cron_job)["initContainers"][0]["image"], "orders:1")
         self.assertEqual([one["uid"] for one in cron_job["status"]["active"]], [active["uid"]])
         self.assertNotIn("deletionTimestamp", self.namespace.get("pod", voting["metadata"]["name"])["metadata"])
+
+
+class ControllerTest(CronJobTest):
+    """In a cluster that has Argo Rollouts. The tests write the status that its controller would."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cluster.kubectl("create", "--filename=-", stdin=argo.DEFINITION)
+        cls.addClassCleanup(cluster.kubectl, "delete", "crd", "rollouts.argoproj.io")
+        cluster.kubectl("wait", "--for=condition=established", "crd/rollouts.argoproj.io")
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.migrate_to_v1()
+
+    def install(self, **rollout: Any) -> Manifest:
+        """Installs orders:2 without replicas, and returns its pod template."""
+        self.install_idle("orders:2", postDeploy={"rollout": rollout})
+        self.namespace.kubectl("rollout", "status", "deployment/orders")
+        template: Manifest = self.namespace.get("deployment", "orders")["spec"]["template"]
+        return template
+
+    def create_pod(self, template: Manifest, kind: str, owner: str, labels: Manifest | None = None, **spec: Any) -> None:
+        """A ready pod. The garbage collector leaves it alone, because it does not know its owner's API group."""
+        reference = {"apiVersion": "example.com/v1", "kind": kind, "name": owner, "uid": owner, "controller": True}
+        pod = {"metadata": {"name": f"{owner}-0", "labels": labels, "ownerReferences": [reference]}, "spec": template["spec"] | spec}
+        cluster.create_pods(self.namespace.name, [pod])
+        self.namespace.mark_ready(pod)
+
+    def assert_refuses(self, reason: str, code: int = 0) -> str:
+        log = self.run_cron_job(code)
+        self.assertIn(reason, log)
+        self.assertNotIn("rollout.enabled", log)
+        self.assertEqual(self.voters(), [], log)
+        return log
+
+    def assert_votes(self) -> None:
+        log = self.run_cron_job()
+        self.assertEqual(self.voters(), ["eu-west"], log)
+
+    def test_only_a_promoted_and_healthy_rollout_votes(self) -> None:
+        template = self.install()
+        self.namespace.kubectl("delete", "deployment", "orders")
+        rollout = argo.Rollout(self.namespace, "orders", template=template)  # one replica by default
+        self.create_pod(template, "ReplicaSet", "orders-new", argo.POD_LABELS)
+        self.assert_refuses("has not processed the change to Rollout/orders")
+        for state, status, reason in (
+            ("canary paused at weight 100", {"phase": "Paused", "stableRS": "old"}, "is not promoted"),
+            ("blue-green in its post-promotion analysis", {"phase": "Progressing", "stableRS": "old"}, "is not promoted"),
+            ("first deployment", {"phase": "Progressing", "stableRS": None}, "is not promoted"),
+            ("aborted", {"phase": "Degraded", "stableRS": "old", "abort": True}, "was aborted"),
+            ("abort not yet processed", {"abort": True}, "was aborted"),
+            ("invalid or timed out", {"phase": "Degraded"}, "is Degraded"),
+            ("paused after the promotion", {"phase": "Paused"}, "is Paused"),
+            ("restarting", {"phase": "Progressing"}, "is Progressing"),
+            ("no phase", {"phase": None}, "is not Healthy"),
+            ("scale-down delay", {"replicas": 2}, "needs 1 replicas and has 2"),
+        ):
+            with self.subTest(state):
+                rollout.report(**status)
+                self.assert_refuses(f"Rollout/orders {reason}")
+        rollout.report()
+        rollout.change(minReadySeconds=1)
+        self.assert_refuses("has not processed the change to Rollout/orders")
+        rollout.report()
+        self.assert_votes()
+
+    def test_a_rollout_without_replicas_votes_until_it_is_undone(self) -> None:
+        template = self.install()
+        self.namespace.kubectl("delete", "deployment", "orders")
+        argo.Rollout(self.namespace, "unrelated", template={"spec": {"containers": [{"name": "docs", "image": "docs:1"}]}})
+        argo.Rollout(self.namespace, "dangling", workloadRef=argo.reference("missing"), template={"spec": {"containers": None}})
+        rollout = argo.Rollout(self.namespace, "orders", template=template, replicas=0)
+        rollout.report(phase="Paused", stableRS="old")
+        self.assert_refuses("Rollout/orders is not promoted")
+        rollout.report()
+        self.assert_votes()
+        earlier = of_kind(charts.render("orders", "example", values=self.values("orders:1")), "Deployment")
+        rollout.change(template=earlier["spec"]["template"])
+        self.assert_refuses("Rollout/orders is configured for another release")
+
+    def test_a_referenced_deployment_proves_nothing(self) -> None:
+        rollout = argo.Rollout(self.namespace, "web", workloadRef=argo.reference("orders"), replicas=0)
+        for selector in ("", APPLICATION, "app=web"):  # both, only the Deployment, and only the Rollout
+            with self.subTest(selector):
+                self.install(selector=selector)
+                rollout.report(phase="Paused", stableRS="old")
+                self.assert_refuses("Rollout/web is not promoted")
+        rollout.report()
+        self.namespace.kubectl("set", "env", "deployment/orders", "--containers=orders", "CHANGED=1")
+        self.assert_refuses("Rollout/web has not processed the change to Deployment/orders")
+        rollout.report()
+        self.assert_votes()
+
+    def test_a_deployment_votes_with_a_role_that_lacks_rollouts(self) -> None:
+        template = self.install()
+        (role,) = self.namespace.items("roles")
+        self.namespace.kubectl("replace", "--filename=-", stdin={**role, "rules": role["rules"][:2]})
+        self.assert_refuses("may not list Argo Rollouts", code=1)  # without replicas, it could be a workloadRef
+        self.namespace.kubectl("scale", "deployment/orders", "--replicas=1")
+        self.namespace.mark_ready(self.namespace.new_pod(APPLICATION))
+        self.namespace.kubectl("rollout", "status", "deployment/orders")
+        self.create_pod(template, "ReplicaSet", "orders-new", argo.POD_LABELS)
+        self.assert_refuses("may not read Rollout/orders", code=1)
+        self.namespace.kubectl("delete", "pod", "orders-new-0")
+        self.assert_votes()
+
+    def test_an_application_can_declare_that_it_has_no_rollout(self) -> None:
+        self.install(argo=False)
+        self.assert_votes()
+
+    def test_another_controller_votes_from_the_pipeline(self) -> None:
+        self.create_pod(self.install(), "CloneSet", "web")
+        self.assert_refuses("pods of CloneSet/web", code=1)
+        self.namespace.kubectl("delete", "deployment", "orders")
+        (command,) = re.findall(r"(?m)^  syzygy (.*)", self.assert_refuses("pods of CloneSet/web", code=1))
+        checkout = Path(self.database).parent
+        (checkout / "migrations").mkdir()
+        for name, text in V2.items():
+            (checkout / name).write_text(text)
+        env = {"SYZYGY_DAEMON": self.daemon.grpc, "SYZYGY_DIR": "migrations", "SYZYGY_DATABASE": f"sqlite://{self.database}"}
+        subprocess.run([os.path.abspath(os.environ["SYZYGY"]), *shlex.split(command)], cwd=checkout, env=env, check=True, timeout=BOUND)
+        self.assertEqual(self.voters(), ["eu-west"])
+
+    def test_a_batch_pod_does_not_prevent_the_vote(self) -> None:
+        self.create_pod(self.install(), "Workflow", "report", restartPolicy="Never")
+        self.assert_votes()
 
 
 if __name__ == "__main__":

@@ -66,9 +66,13 @@ class Daemon:
         finally:
             self.process.popen.send_signal(signal.SIGCONT)
 
-    def put_back(self, directory: str) -> None:
+    def empty_store(self) -> None:
+        """Kills the daemon, and deletes its embedded store."""
         self.kill()
         shutil.rmtree(os.path.join(self._directory.path, "state"))
+
+    def put_back(self, directory: str) -> None:
+        self.empty_store()
         shutil.copytree(directory, os.path.join(self._directory.path, "state"))
         self.start()
 

@@ -1,11 +1,12 @@
 # shellcheck shell=bash
 # post-deploy.sh COMMAND...: runs the command, which votes, only while this cluster's rollout of SYZYGY_RELEASE is complete.
 # ROLLOUT_IMAGE is the application's image; without it, the rollout is not checked. ROLLOUT_OTHER_IMAGES lists the release's other images, and
-# ROLLOUT_POD is this pod's name. The command is repeated for up to WAIT_SECONDS. Bash needs a writable /tmp for a list above 64 kB.
+# ROLLOUT_POD is this pod's name. ROLLOUT_ARGO=false declares that the application has no Argo Rollout. The command is repeated for up to
+# WAIT_SECONDS. Bash needs a writable /tmp for a list above 64 kB.
 set -eu
 # Bash runs a trap only after the foreground command has exited, so deleting the pod does not interrupt a migration.
 trap 'stopping=1' TERM
-stopping='' hint='' repeated=''
+stopping='' hint='' repeated='' vote=("$@")
 
 # Prints "images|target|release|sidecar" for a pod or a pod template. Each image of the application is followed by "=" and the ID of what runs.
 spec='{{define "spec"}}{{$pod := .}}{{$target := ""}}{{$release := ""}}{{$sidecar := ""}}
@@ -15,12 +16,23 @@ spec='{{define "spec"}}{{$pod := .}}{{$target := ""}}{{$release := ""}}{{$sideca
     {{- if eq .name "syzygy-wait" "syzygy-sidecar"}}{{range .env}}
     {{- if eq .name "SYZYGY_TARGET"}}{{$target = .value}}{{else if eq .name "SYZYGY_RELEASE"}}{{$release = .value}}{{end}}
   {{- end}}{{end}}{{end}}|{{$target}}|{{$release}}|{{$sidecar}}{{"\n"}}{{end}}'
-workload_rows='{{range .items}}{{.kind}}/{{.metadata.name}}|{{.metadata.generation}}|{{or .status.observedGeneration 0}}|
+workload_rows='{{range .items}}{{.kind}}/{{.metadata.name}}||{{.metadata.generation}}|{{or .status.observedGeneration 0}}|
   {{- if eq .kind "DaemonSet"}}{{with .status}}
     {{- .desiredNumberScheduled}}|{{.currentNumberScheduled}}|{{or .updatedNumberScheduled 0}}|{{or .numberAvailable 0}}{{end}}
   {{- else}}{{.spec.replicas}}|{{or .status.replicas 0}}|{{or .status.updatedReplicas 0}}|{{or .status.availableReplicas 0}}
   {{- end}}|{{template "spec" .spec.template}}{{end}}'
+# A Rollout's workloadRef and that workload's observed generation, then a workload's row, whose second column says why the Rollout is unfinished.
+# Replica counts cannot show that: until the promotion, an abort returns to the stable release, even if that has no pods.
+rollout_rows='{{range .items}}{{with .spec.workloadRef}}{{.kind}}/{{.name}}{{end}}|{{or .status.workloadObservedGeneration ""}}|Rollout/
+  {{- .metadata.name}}|
+  {{- if .status.abort}}was aborted
+  {{- else if ne (or .status.stableRS "none") (or .status.currentPodHash "")}}is not promoted
+  {{- else if ne (or .status.phase "") "Healthy"}}is {{or .status.phase "not Healthy"}}
+  {{- end}}|{{.metadata.generation}}|{{or .status.observedGeneration 0}}|{{if exists .spec "replicas"}}{{.spec.replicas}}{{else}}1{{end}}|
+  {{- or .status.replicas 0}}|{{or .status.updatedReplicas 0}}|{{or .status.availableReplicas 0}}|
+  {{- with .spec.template}}{{template "spec" .}}{{else}}{{"\n"}}{{end}}{{end}}'
 pod_rows='{{range .items}}{{.metadata.name}}|{{range .metadata.ownerReferences}}{{if .controller}}{{.kind}}/{{.name}}{{end}}{{end}}|
+  {{- range $label, $_ := .metadata.labels}}{{if eq $label "rollouts-pod-template-hash"}}Rollout{{end}}{{end}}|{{or .spec.restartPolicy "Always"}}|
   {{- or .metadata.deletionTimestamp ""}}|{{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}|
   {{- range .status.initContainerStatuses}}{{.imageID}} {{end}}{{range .status.containerStatuses}}{{.imageID}} {{end}}|
   {{- template "spec" .}}{{end}}'
@@ -33,6 +45,24 @@ skip_vote() {
   exit 0
 }
 
+cannot_check() {
+  echo "error: cannot check the rollout: $1"
+  echo "hint: $2"
+  exit 1
+}
+
+# Prints this run's command as a pipeline must type it.
+pipeline_command() {
+  local word words=() quorum=${SYZYGY_QUORUM:-}
+  for word in "${vote[@]}"; do
+    [[ $word != --quorum* ]] || quorum=
+    [[ $word == --dir=* ]] || words+=("$word")
+  done
+  printf '%q ' "${words[@]}" ${quorum:+"--quorum=$quorum"} ${SYZYGY_REGIONS:+"--regions=$SYZYGY_REGIONS"} \
+    "--target=$SYZYGY_TARGET" "--region=${SYZYGY_PARTY:-REGION}" "--release=$SYZYGY_RELEASE"
+  echo --deployed
+}
+
 # For old code that the release gate cannot see. With this cluster's earlier vote, another cluster would apply the migrations.
 withdraw_vote() {
   local answer
@@ -41,7 +71,8 @@ withdraw_vote() {
   elif [[ ! $answer =~ (VOTE|TARGET)_UNKNOWN ]]; then
     echo "error: could not withdraw this region's vote, although $*"
     echo "detail: $answer"
-    echo "hint: another region may apply the post-deploy migrations. To stop that, run syzygy presence gate --pause."
+    echo "hint: another region may apply the post-deploy migrations. To stop that, an operator can run: syzygy presence gate --pause" \
+      "--target $SYZYGY_TARGET --reason 'old code is running'"
     exit 1
   fi
   skip_vote "$@"
@@ -95,10 +126,59 @@ classify() {
   withdraw_vote "$1 is labelled as release $release, but runs $wrong instead of $ROLLOUT_IMAGE"
 }
 
+# Appends the Argo Rollouts to `rows`, and records the Deployments that they refer to in `referenced`. Sets `forbidden` if the cluster has that
+# kind but the Role does not cover it.
+add_rollouts() {
+  local answer selected deployments=$rows source observed_source source_row source_generation template
+  local retry='check the API server. The next scheduled run tries again.'
+  # Every account may read the list of kinds. Argo CD and Argo Workflows use the same API group.
+  answer=$(list --raw /apis/argoproj.io/v1alpha1 2>&1) || [[ $answer == *'(NotFound)'* ]] || cannot_check "$answer" "$retry"
+  [[ $answer == *'"rollouts"'* ]] || return 0
+  if ! answer=$(list rollouts.argoproj.io -o go-template="$spec$rollout_rows" 2>&1); then
+    [[ $answer == *'(Forbidden)'* ]] || cannot_check "$answer" "$retry"
+    forbidden=1
+    return
+  fi
+  # The selector may match only the Rollout, or only its Deployment.
+  selected=$answer
+  if [[ -n $ROLLOUT_SELECTOR && -n $answer ]]; then
+    selected=$(list rollouts.argoproj.io --selector "$ROLLOUT_SELECTOR" -o go-template="$spec$rollout_rows")
+    deployments=$(list deployments.apps -o go-template="$spec$workload_rows")
+  fi
+  while IFS='|' read -r source observed_source name state generation observed wanted existing updated available template; do
+    [[ $name == Rollout/* && ($selected == *"$name|"* || (-n $source && $rows == *"$source|"*)) ]] || continue
+    if [ -n "$source" ]; then
+      source_row=$(grep -F "$source|" <<<"$deployments") || continue
+      IFS='|' read -r _ _ source_generation _ _ _ _ _ template <<<"$source_row"
+      # A change to the Deployment leaves the Rollout's own generation as it is.
+      [ "${observed_source:-$source_generation}" = "$source_generation" ] || state="has not processed the change to $source"
+      referenced[$source]=1
+    fi
+    rows+=$'\n'"$name|$state|$generation|$observed|$wanted|$existing|$updated|$available|$template"
+  done <<<"$answer"
+}
+
+# Pods cannot show that a deployment is final, so only a controller's status counts.
+require_controllers() {
+  local grant="set syzygy.postDeploy.rollout.argo=true. If you manage the Role yourself, let it list rollouts in the API group argoproj.io."
+  [[ $unchecked != Rollout/* || (-z $forbidden && ${ROLLOUT_ARGO:-} != false) ]] || cannot_check "this job may not read $unchecked" "$grant"
+  [[ -n $found$unchecked || -z $forbidden ]] ||
+    cannot_check "this job may not list Argo Rollouts, and the application has no other workload with replicas" \
+      "$grant If the application has no Rollout, set syzygy.postDeploy.rollout.argo=false instead."
+  [[ -z $found || -n $unchecked ]] || return 0
+  local problem="no workload in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
+  [ -z "$unchecked" ] || problem="the application has pods of $unchecked, whose status this check does not read"
+  cannot_check "$problem" "the check reads the Deployments, StatefulSets, DaemonSets and Argo Rollouts that match syzygy.postDeploy.rollout.selector.
+For another controller, set syzygy.postDeploy.enabled=false, and vote from your pipeline once the release is fully promoted. In the release's
+checkout, with SYZYGY_DIR, SYZYGY_DATABASE and the daemon's settings, run:
+  $(pipeline_command)
+Exit codes 85 and 86 mean that migrations must wait. To apply those later, schedule the same command without --deployed."
+}
+
 # Reads every row before it gives a reason, because a later one may need withdraw_vote.
 check_rollout() {
-  local rows image found='' pulled='' moving='' reasons=()
-  local -A workloads=() reporting=() elsewhere=()
+  local rows image found='' forbidden='' unchecked='' pulled='' moving='' reasons=()
+  local -A workloads=() referenced=() reporting=() elsewhere=()
   if [ -n "${ROLLOUT_POD:-}" ]; then
     pulled=$(list pods --field-selector "metadata.name=$ROLLOUT_POD" \
       -o 'jsonpath={.items[*].status.initContainerStatuses[?(@.name=="syzygy-migrations")].imageID}')
@@ -109,25 +189,29 @@ check_rollout() {
   fi
 
   rows=$(list deployments.apps,statefulsets.apps,daemonsets.apps --selector "$ROLLOUT_SELECTOR" -o go-template="$spec$workload_rows")
-  while IFS='|' read -r name generation observed wanted existing updated available images target release sidecar; do
+  [ "${ROLLOUT_ARGO:-}" = false ] || add_rollouts
+  while IFS='|' read -r name state generation observed wanted existing updated available images target release sidecar; do
     classify "$name"
     [ -n "$version" ] || continue
     [ "$version" = current ] || [ -n "$sidecar" ] || withdraw_vote "$name is configured for another release"
     [ "$version" = current ] || reasons+=("$name is configured for another release")
     # Helm can upgrade the application while an earlier run still waits. That rollout keeps the vote, and so its hold.
-    [[ $version == current || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
+    [[ $version == current || -n ${referenced[$name]:-} || (-n $repeated && $available != 0) ]] || elsewhere[$name]=$release
     [ "$generation" = "$observed" ] || reasons+=("the controller has not processed the change to $name")
+    [ -z "$state" ] || reasons+=("$name $state")
     [ "$existing $updated $available" = "$wanted $wanted $wanted" ] ||
       reasons+=("$name needs $wanted replicas and has $existing ($updated updated, $available available)")
-    workloads[$name]=1 found=1
+    workloads[$name]=1
+    # A Deployment without replicas may only hold the template of a Rollout.
+    [[ -n $forbidden && $name == Deployment/* && $wanted == 0 ]] || found=1
   done <<<"$rows"
 
   # A workload's status does not count terminating pods, which can still use the database.
   rows=$(list pods --selector "${ROLLOUT_SELECTOR:+$ROLLOUT_SELECTOR,}app.kubernetes.io/name!=syzygy-migrate" \
     --field-selector 'status.phase!=Succeeded,status.phase!=Failed' -o go-template="$spec$pod_rows")
-  while IFS='|' read -r name owner deleted ready digests images target release sidecar; do
+  while IFS='|' read -r name owner kind restart deleted ready digests images target release sidecar; do
     classify "pod $name"
-    [[ ! $owner =~ ^ReplicaSet/(.*)-[^-]*$ ]] || owner=Deployment/${BASH_REMATCH[1]}
+    [[ ! $owner =~ ^ReplicaSet/(.*)-[^-]*$ ]] || owner=${kind:-Deployment}/${BASH_REMATCH[1]}
     local managed=${workloads[${owner:-none}]:-}
     [ -n "$version$managed" ] || continue
     # An ordinary rollout keeps the previous release's vote, and so its hold.
@@ -138,9 +222,8 @@ check_rollout() {
     for image in $images; do [[ $image != "$ROLLOUT_IMAGE="?* || $image == *"${pulled##*:}" ]] || digests=; done
     [[ -z $moving || $digests == *"${pulled##*:}"* ]] || reasons+=("pod $name does not run the image that $ROLLOUT_IMAGE now names")
     [ -z "$deleted" ] || [ -n "$target" ] || reasons+=("pod $name is still terminating")
-    # For other controllers, such as Argo Rollouts, only the pods can be checked.
-    [ "${#workloads[@]}" != 0 ] || [ "$ready" = True ] || reasons+=("pod $name is not ready")
-    found=1
+    # Jobs and single pods have no rollout.
+    [[ -n $managed$deleted || -z $owner || $restart != Always ]] || unchecked=$owner
   done <<<"$rows"
 
   # A sidecar closes the release gate only once its pod has started.
@@ -150,10 +233,7 @@ check_rollout() {
   done
 
   [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
-  [ -z "$found" ] || return 0
-  echo "error: cannot check the rollout: no workload or pod in namespace $ROLLOUT_NAMESPACE has Syzygy's init containers or runs $ROLLOUT_IMAGE"
-  echo "hint: correct syzygy.postDeploy.rollout.selector, or see syzygy.postDeploy.rollout.enabled in the chart's values to vote without this check."
-  exit 1
+  require_controllers
 }
 
 # The default quorum, which --quorum overrides. It must not override the project's own list of regions.

@@ -137,6 +137,12 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [list]
+  {{- /* Kubernetes refuses a Role with a permission that the deployer lacks, and few have one for a kind that does not exist. */}}
+  {{- if kindIs "bool" $rollout.argo | ternary $rollout.argo (.Capabilities.APIVersions.Has "argoproj.io/v1alpha1/Rollout") }}
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [list]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -206,10 +212,15 @@ spec:
 {{- /* Kubernetes refuses two mounts at one path. */ -}}
 {{- $needsTmp := $checksRollout -}}
 {{- range $s.extraVolumeMounts }}{{ if eq (clean .mountPath) "/tmp" }}{{ $needsTmp = false }}{{ end }}{{ end -}}
+{{- /* An autoscaler may cut the grace period short. A backfill can stop at any time. */ -}}
+{{- $annotations := dict -}}
+{{- if or .delayStop .waitSeconds -}}
+{{- $annotations = dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "false" "karpenter.sh/do-not-disrupt" "true" -}}
+{{- end -}}
 metadata:
   labels:
     {{- merge (include "syzygy.jobLabels" $context | fromYaml) $s.jobs.podLabels | toYaml | nindent 4 }}
-  {{- with $s.jobs.podAnnotations }}
+  {{- with mergeOverwrite $annotations ($s.jobs.podAnnotations | default dict) }}
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -285,6 +296,10 @@ spec:
         {{- with $s.postDeploy.rollout.images }}
         - name: ROLLOUT_OTHER_IMAGES
           value: {{ tpl (join " " .) $context | quote }}
+        {{- end }}
+        {{- if eq (toString $s.postDeploy.rollout.argo) "false" }}
+        - name: ROLLOUT_ARGO
+          value: "false"
         {{- end }}
         - name: ROLLOUT_SELECTOR
           value: {{ $s.postDeploy.rollout.selector | quote }}

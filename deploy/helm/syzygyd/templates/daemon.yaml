@@ -70,8 +70,15 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - syzygyd
-            - --http=0.0.0.0:7410
-            - --grpc=0.0.0.0:7411
+            {{- /* Without a host, the daemon listens on IPv4 and IPv6. It refuses a repeated flag, so extraArgs replaces these. */}}
+            {{- range $flag, $port := dict "--http=" 7410 "--grpc=" 7411 }}
+            {{- if not (join " " $.Values.extraArgs | contains $flag) }}
+            - {{ $flag }}:{{ $port }}
+            {{- end }}
+            {{- end }}
+            {{- with .Values.expireAfter }}
+            - --expire-after={{ . }}
+            {{- end }}
             {{- if $config }}
             - --config=/run/secrets/config/syzygyd.toml
             {{- end }}
@@ -226,7 +233,9 @@ spec:
       {{- end }}
   {{- if $embedded }}
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: state
       spec:
         accessModes:
