@@ -112,6 +112,19 @@ class Trouble:
                 os.kill(process, signal.SIGCONT)
         self.all_goes_on()
 
+    def test_an_instance_starts_without_it(self) -> None:
+        assert isinstance(self, unittest.TestCase)
+        self.all_goes_on()
+        site = self.site
+        where = ("--target", site.target, "--daemon", self.daemon.grpc, "--release", "v1", "--dir", site.dir, "--database", site.database)
+        stopped = self.stop_still()
+        try:
+            for started in (syzygy("wait", *where), syzygy("run", *where, "--party", PARTIES[0], "--", "true")):
+                self.assertEqual(started.code, 0, started.err)
+        finally:
+            for process in reversed(stopped):
+                os.kill(process, signal.SIGCONT)
+
     def test_it_takes_no_writes(self) -> None:
         assert isinstance(self, unittest.TestCase)
         self.refuse_writes(True)

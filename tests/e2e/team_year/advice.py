@@ -28,6 +28,8 @@ def follow_job(environment: Environment, recipe: Recipe, region: Region, run: Ca
     said, deployed = run(), region.deployed.commit
     if region.scaled_to_zero and (exempt := re.search(r"no instances on purpose, first run: (.*)", said)):
         run_as_printed(environment, region.deployed, exempt[1])
+    elif environment.has_lost_store and (confirm := re.search(r"syzygy presence confirm-gone --unreported.*", said)):
+        run_as_printed(environment, region.deployed, confirm[0])
     elif re.search(rf"To deploy {deployed} in {region.name}, run its whole pipeline", said):
         follow_job(environment, recipe, region, lambda: environment.deploy(recipe, region, region.deployed).output)
     elif f"rerun this command once an instance of {deployed} has started there" in said:

@@ -52,6 +52,7 @@ class World:
     daemon: Daemon
     repository: Repository
     log: Callable[[str], None]
+    interrupt: Callable[["Environment"], None] = lambda _: None  # called before and after each job's rollout
 
 
 class Environment:
@@ -62,6 +63,7 @@ class Environment:
         self.url = world.postgres.url.removesuffix("postgres") + name
         self.regions = [Region(region) for region in REGIONS]
         self.variables = {"DATABASE_URL": self.url, "SYZYGY_TARGET": name}
+        self.has_lost_store = False  # and has not caught up since
         self._instances_started = 0
         self._can_start: set[tuple[str, int]] = set()  # a commit, and the length of the history with which it was checked
 
@@ -76,9 +78,16 @@ class Environment:
     def applied(self) -> set[str]:
         return {step for (step,) in self.database.execute("SELECT step FROM syzygy.history")}
 
+    def grant_reader(self) -> str:
+        """Runs the manual's grant, and returns that role's URL."""
+        self.database.execute("GRANT USAGE ON SCHEMA syzygy TO reader; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO reader")
+        return self.url.replace("postgres@", "reader@")
+
     def is_on_hold(self) -> bool:
+        """Includes the time that the instances get to report after an outage."""
         rounds = get_json(f"{self.world.daemon.url}/v1/targets/{self.name}")["target"].get("rounds", [])
-        return any(one.get("gate", {}).get("onHold") for one in rounds)
+        gates = [one.get("gate", {}) for one in rounds]
+        return any(gate.get("onHold") or "not had time to report" in gate.get("text", "") for gate in gates)
 
     def shell(self, release: Release, command: str, **variables: str) -> Ended:
         env, checkout = {**self.world.env, **self.variables, **variables}, self.world.repository.checkout(release)
@@ -90,7 +99,9 @@ class Environment:
     def deploy(self, recipe: Recipe, region: Region, release: Release, mishap: Mishap = Mishap.NONE) -> Result:
         def roll_out() -> bool:
             if mishap not in (Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.NO_ROLLOUT):
+                self.world.interrupt(self)
                 self.roll_out(region, release)
+                self.world.interrupt(self)
             return mishap not in (Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.CANCELLED_AFTER_ROLLOUT)
 
         self.world.log(f"  {recipe.name} deploys {release} to {self.name}/{region.name} {mishap.value}")
@@ -140,9 +151,9 @@ class Environment:
         region.scaled_to_zero = False
         self.roll_out(region, region.deployed)
 
-    def run_cron_job(self, region: Region, release: Release) -> None:
+    def run_cron_job(self, region: Region, release: Release, **variables: str) -> None:
         self.world.log(f"  a cron job in {self.name}/{region.name} runs {release}")
-        done = self.shell(release, "syzygy run -- true", SYZYGY_REGION=region.name, SYZYGY_RELEASE=release.commit)
+        done = self.shell(release, "syzygy run -- true", SYZYGY_REGION=region.name, SYZYGY_RELEASE=release.commit, **variables)
         assert done.code == 0, f"the cron job does not start:\n{done.err}"
 
     def roll_out(self, region: Region, release: Release) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 from ..support.processes import wait_until
 from . import advice
 from .environment import APPLIED_BUT_WITHDRAWN, FAILING_CONSTRAINT, HOLD, Environment, Mishap, Region, World
+from .outage import Outages
 from .recipes import Recipe, Result
 from .repository import Migration, Release
 
@@ -30,6 +31,7 @@ WEIGHTS = {
     "idle_turmoil": 2,
     "rollback_without_pipeline": 1,
     "old_cron_job": 1,
+    "outage": 2,
     "catch_up": 4,
 }
 CANCELLATIONS = (Mishap.CANCELLED_WHEN_ELECTED, Mishap.CANCELLED_BEFORE_ROLLOUT, Mishap.CANCELLED_AFTER_ROLLOUT)
@@ -44,6 +46,7 @@ class Team:
     def __init__(self, world: World, recipes: list[Recipe], seed: int) -> None:
         self.world, self.repository, self.recipes = world, world.repository, recipes
         self.random = random.Random(seed)
+        self.outages = Outages(seed)
         self.production = Environment(world, "production")
         self.latest = self.repository.release()  # the newest commit of main that has had a pipeline
         self.last_change = ""  # the merge that a revert would undo
@@ -54,6 +57,8 @@ class Team:
     def play(self, releases: int, events: list[str]) -> None:
         """Plays each event once, and then more until there have been that many releases."""
         self.pipeline(self.production, self.latest, self.production.regions)
+        if "outage" in events:
+            self.world.interrupt = self.outages.maybe_stop_daemon
         self.merge()
         for event in self.random.sample(events, len(events)):
             self.happen(event)
@@ -405,6 +410,27 @@ class Team:
         del self.production.variables["SYZYGY_HOLD"]
         self.pipeline(self.production, self.latest, self.production.regions)
         self.catch_up()
+
+    def outage(self) -> None:
+        """The store is lost at a random moment of a drop's deployment, while one region may be idle. Each region then votes again."""
+        production = self.production
+        _, region, others = self.merge_drop()
+        regions = [region, *others]
+        if self.random.random() < 0.5:
+            production.scale_to_zero(self.random.choice(regions))
+        moments, chosen = count(), self.random.randrange(2 * len(regions))
+
+        def interrupt(environment: Environment) -> None:
+            if next(moments) == chosen:
+                self.outages.stop_daemon(environment, loses_store=True)
+
+        usual, self.world.interrupt = self.world.interrupt, interrupt
+        self.pipeline(production, self.latest, regions)
+        self.world.interrupt = usual
+        production.has_lost_store = True
+        self.pipeline(production, self.latest, regions)
+        self.catch_up()
+        production.has_lost_store = False
 
     def catch_up(self) -> None:
         """The latest release reaches every region, and its migrations are applied."""

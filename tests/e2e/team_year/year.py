@@ -16,6 +16,7 @@ from .repository import Repository
 from .team import WEIGHTS, Team
 
 RECIPES = ROOT / "deploy/ci"
+PRESENCE_LEASE = "10s"  # an empty store closes the release gate for this long
 
 
 def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[str] = tuple(WEIGHTS), recipes: Path = RECIPES) -> Counter:
@@ -23,7 +24,9 @@ def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[
     with ExitStack() as stack:
         root = Path(stack.enter_context(closing(ScratchDirectory("team"))).path)
         postgres = stack.enter_context(closing(Postgres()))
-        daemon = stack.enter_context(closing(Daemon()))
+        with postgres.connect("postgres") as database:
+            database.execute("CREATE ROLE reader LOGIN")
+        daemon = stack.enter_context(closing(Daemon("--presence-lease", PRESENCE_LEASE)))
         (root / "bin").mkdir()
         (root / "bin/syzygy").symlink_to(os.environ["SYZYGY"])
         (root / "bin/psql").symlink_to(postgres.program("psql"))
@@ -33,4 +36,4 @@ def play(seed: int, releases: int, log: Callable[[str], None], events: Sequence[
         team = Team(world, [github(recipes), gitlab(recipes)], seed)
         stack.callback(team.production.close)
         team.play(releases, list(events))
-        return team.happened + Counter(release=team.releases)
+        return team.happened + Counter(release=team.releases, stopped_daemon=team.outages.count)
