@@ -9,7 +9,9 @@ syzygy_library(syzygy_workflow_portable
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/release_verdict.cpp pending/steps_checks.cpp
   text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp
-  pending/foreseen_losses.cpp)
+  edit/split_directory.cpp
+  pending/foreseen_losses.cpp
+  check/java_checks.cpp check/repeatable_checks.cpp)
 target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
   syzygy_migration_rules fmt::fmt)
 if(SYZYGY_PORTABLE)
@@ -29,6 +31,7 @@ syzygy_library(syzygy_workflow
   run/backfill_wait.cpp run/backfill_worker.cpp run/child.cpp run/direct.cpp run/driver.cpp run/exec.cpp run/filtered_rows.cpp run/migrate.cpp
   run/dropped_data.cpp run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
   text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/next_command.cpp text/progress.cpp text/region_terms.cpp
-  text/reconnect_text.cpp text/usage_report.cpp run/rollback_advice.cpp)
+  text/reconnect_text.cpp text/usage_report.cpp run/rollback_advice.cpp pending/repeatables.cpp text/repeatable_text.cpp
+  pending/pending_java.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
   syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -27,6 +27,7 @@ struct Config {
   std::string server_name;
   std::string token_file;
   bool insecure_token = false;
+  bool shares_credentials = true;  // false: the reader of a message needs no flag for them, or has other credentials
   Duration connect_timeout{30'000};
 
   // Coordination. Party and quorum deliberately have no default, such as the host name or 1.
@@ -102,6 +103,8 @@ struct Config {
   std::string reason;
   std::string actor;
   int steps_format = 1;  // only in syzygy.toml: the migration::StepsFormat that `split` writes
+
+  std::vector<std::string> repeatable;  // [FILE=]run or [FILE=]skip; see pending/repeatables.h
 };
 
 struct MigrateOptions {

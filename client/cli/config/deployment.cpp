@@ -80,6 +80,20 @@ std::string invalid_deployed(const Flags& flags, const Settings& s) {
   return {};
 }
 
+std::string invalid_repeatable(const Flags& flags, const Settings& s) {
+  if (s.repeatable.empty()) return {};
+  if (flags.origin("--repeatable") == Origin::kFile) {
+    return "repeatable is set in syzygy.toml, so it would also decide for later releases and rollbacks. Remove that "
+           "key, and pass --repeatable to the one deployment that needs it";
+  }
+  for (const std::string& answer : s.repeatable) {
+    const std::string word = answer.substr(answer.rfind('=') + 1);
+    if (word != "run" && word != "skip") return "--repeatable takes run, skip, FILE=run or FILE=skip";
+  }
+  if (s.pre_deploy || s.post_deploy) return {};
+  return "--repeatable needs --pre-deploy or --post-deploy; without a stage, migrate runs every changed R__ file";
+}
+
 void resolve_post_deploy(const Flags& flags, Settings& s, MigrateArgs& args) {
   if (args.deployed && !s.local && flags.origin("--vote") == Origin::kDefault) s.vote = true;
   if (s.regions.empty() || !s.revert_to.empty() || s.local || args.break_glass) return;
@@ -94,6 +108,7 @@ void resolve_post_deploy(const Flags& flags, Settings& s, MigrateArgs& args) {
 std::string resolve_deployment(const Flags& flags, Settings& s, Arguments& arguments) {
   if (std::string wrong = invalid_regions(s.regions); !wrong.empty()) return wrong;
   resolve_conflicts(flags, s, arguments);
+  if (std::string wrong = invalid_repeatable(flags, s); !wrong.empty()) return wrong;
   if (auto* run = std::get_if<RunArgs>(&arguments)) {
     run->start_within_given = flags.origin("--start-within") != Origin::kDefault;
   }

@@ -36,6 +36,12 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   add_filtered_rows(*flags, s);
   add_keep_dropped(*flags, s);
   flags
+      ->list("--repeatable", s.repeatable,
+             "With --pre-deploy or --post-deploy: whether this release's text of a Flyway R__ file replaces the "
+             "applied text. Without FILE, it covers the files that migrate asks about. Not allowed in syzygy.toml")
+      ->type_name("[FILE=]run|skip")
+      ->group("Migrations");
+  flags
       ->list("--accept-data-loss", s.accept_data_loss,
              "Migrations that --pre-deploy may begin although they would lose data in this database")
       ->group("Dropped data");

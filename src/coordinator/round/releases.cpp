@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/repeatable.h"
 #include "base/step_order.h"
 
 namespace syzygy::round {
@@ -162,7 +163,8 @@ void ReleaseCatalog::record(const Step& step, std::uint64_t order, Instant now) 
     for (auto& [key, entry] : variants(steps, step.id)) set_applied(entry, false, order);
   } else if (has_history || find(key_of(step)) != nullptr) {
     CatalogEntry& entry = entry_of(*this, step.id, step.content, now);
-    if (!entry.applied) entry.stage = step.stage;
+    // As clients list it: each release has only its own text of a repeatable migration, and may lack the others.
+    if (!entry.applied) entry.stage = repeatable_file(step.id).empty() ? step.stage : Stage::kPreDeploy;
     set_applied(entry, true, order);
   }
 }

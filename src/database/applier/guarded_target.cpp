@@ -50,6 +50,8 @@ class GuardedTarget final : public Target {
   Result<history::Snapshot> snapshot(const RoundId& round) override { return reader_.snapshot(round); }
   Result<std::vector<history::HistoryEntry>> history() override { return reader_.history(); }
   Result<std::vector<history::AuditEntry>> audit() override { return reader_.audit(); }
+  Result<std::vector<history::AuditEntry>> deployments() override { return reader_.deployments(); }
+  Result<void> record_deployment(const history::AuditEntry& entry) override { return setup_.record_deployment(entry); }
 
   Result<migration::DependencyGraph> definitions() override { return catalog_.definitions(); }
   Result<std::string> default_schema() override { return catalog_.default_schema(); }

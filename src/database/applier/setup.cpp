@@ -105,6 +105,17 @@ Result<void> TargetSetup::record_tables(std::string_view who) {
   return {};
 }
 
+Result<void> TargetSetup::record_deployment(const history::AuditEntry& entry) {
+  const auto record = [&]() -> db::Sql<bool> {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.write_audit(entry));
+    SYZYGY_TRY(db_.commit());
+    return true;
+  };
+  SYZYGY_TRY(session_.with_retries<bool>("record the deployment", record));
+  return {};
+}
+
 // False: another process holds the lock; try again.
 db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   auto version = SYZYGY_TRY(ledger_.version());

@@ -20,6 +20,7 @@ class TargetSetup {
   Result<void> bind();
   Result<std::string> rebind(std::string_view who, std::string_view reason);
   Result<void> record_tables(std::string_view who);
+  Result<void> record_deployment(const history::AuditEntry& entry);
 
  private:
   db::Sql<bool> try_prepare(const db::Identity& here);

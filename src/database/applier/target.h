@@ -275,6 +275,10 @@ class Target : public StepTarget {
   virtual Result<history::Snapshot> snapshot(const RoundId& round = {}) = 0;
   virtual Result<std::vector<history::HistoryEntry>> history() = 0;
   virtual Result<std::vector<history::AuditEntry>> audit() = 0;
+  // The newest entries of history/deployment_record.h, oldest first. audit() leaves them out.
+  virtual Result<std::vector<history::AuditEntry>> deployments() = 0;
+  // Needs no claim, because a release may have nothing to apply. REQUIRES: prepare().
+  virtual Result<void> record_deployment(const history::AuditEntry& entry) = 0;
   // For PlanRequest::definitions.
   virtual Result<migration::DependencyGraph> definitions() = 0;
   // The schema of a migration's unqualified objects; "" if none in the search path exists.

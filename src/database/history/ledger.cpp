@@ -468,9 +468,20 @@ db::Sql<std::vector<HistoryEntry>> Ledger::history() {
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::audit() {
+  return read_audit("what not in ('" + std::string(kDeploymentEntry) + "', " + kSchemaRow + ", " + kTablesRow +
+                    ") order by seq");
+}
+
+db::Sql<std::vector<AuditEntry>> Ledger::deployments() {
+  auto newest = read_audit("what = '" + std::string(kDeploymentEntry) + "' order by seq desc limit " +
+                           std::to_string(kDeploymentsReadMax));
+  if (newest) std::ranges::reverse(*newest);
+  return newest;
+}
+
+db::Sql<std::vector<AuditEntry>> Ledger::read_audit(const std::string& selection) {
   auto rows = SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
-                                       t("audit") + " where application = $1 and what not in (" + kSchemaRow + ", " +
-                                       kTablesRow + ") order by seq",
+                                       t("audit") + " where application = $1 and " + selection,
                                    {application_}));
   std::vector<AuditEntry> entries;
   for (const db::Row& row : rows) {

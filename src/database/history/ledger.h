@@ -63,6 +63,7 @@ class Ledger {
   db::Sql<std::optional<BegunStep>> begun(const StepId& id);
   db::Sql<std::vector<HistoryEntry>> history();
   db::Sql<std::vector<AuditEntry>> audit();
+  db::Sql<std::vector<AuditEntry>> deployments();
   // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
   db::Sql<std::vector<std::string>> tables_of_others();
   // See FirstDeployment::other_histories. A first deployment that is in progress does not count. Needs no version().
@@ -138,6 +139,7 @@ class Ledger {
 
  private:
   db::Sql<bool> find_tables();
+  db::Sql<std::vector<AuditEntry>> read_audit(const std::string& selection);
   db::Sql<void> note_if_amended(const RunInfo& run, const Step& step);
   // For a database without a version: returns the layout from which to upgrade.
   db::Sql<int> begin_layout();

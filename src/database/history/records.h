@@ -131,6 +131,7 @@ struct ForeignHistory {
   std::string dirty_version = {};  // the partly applied version, if it is not in `versions`
   std::vector<RowKey> rows = {};   // the applied migrations, if the tool has such keys; they override `versions`
   std::vector<std::string> programs = {};  // those of `versions` that are code, which may be kept outside the directory
+  std::set<std::pair<std::string, std::string>> replaced_repeatables = {};  // the earlier texts of `repeatables`
 };
 
 // The history does not describe the schema in which this session would create objects.
@@ -212,6 +213,11 @@ struct HistoryEntry {
 // The AuditEntry::what that tells the mark of an amended migration from one of its earlier text. The entry has the
 // mark's token, and the checksum as its detail. It is stored, so never change it.
 inline constexpr std::string_view kBeganAmended = "begin-amended";
+
+// The AuditEntry::what of deployment_record.h. It is stored, so never change it.
+inline constexpr std::string_view kDeploymentEntry = "deployment";
+// Older ones are not read, so `migrate` may ask about a rollback to their release.
+inline constexpr std::size_t kDeploymentsReadMax = 512;
 
 // A manual action, such as break-glass, accept or adopt.
 struct AuditEntry {

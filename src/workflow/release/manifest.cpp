@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <span>
 #include <string>
 
 #include "base/name.h"
+#include "base/repeatable.h"
 #include "migration/source/steps.h"
 #include "workflow/daemon/convert.h"
 
@@ -12,6 +14,9 @@ namespace syzygy::workflow {
 namespace {
 
 constexpr std::size_t kListedChecksumDigits = 16;
+// The daemon keeps the last 256 IDs of Snapshot.standing. The release of a text that is left out needs a database.
+constexpr std::size_t kStandingTextsMax = 192;
+constexpr std::size_t kStandingVersionsMin = 32;
 
 // Empty, which matches any checksum, if `content` is not one.
 std::string listed_checksum(const std::string& content) {
@@ -69,10 +74,34 @@ std::optional<v1::AppliedSteps> applied_list_of(const std::vector<migration::App
     step.set_checksum(listed_checksum(row.content));
     // Only a pre-deploy step may be missing from a release. An adopted row has no stage, and each release has only its
     // own version of a repeatable migration.
-    const bool repeatable = id.starts_with("R__") && id.contains('@');
+    const bool repeatable = !repeatable_file(row.id).empty();
     step.set_stage(row.stage && !repeatable ? stage_to_proto(*row.stage) : v1::STAGE_PRE_DEPLOY);
   }
   return applied;
+}
+
+void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& snapshot) {
+  if (!snapshot.has_applied()) return;
+  const auto is_text = [](const std::string& id) { return !repeatable_file(StepId{id}).empty(); };
+  std::vector<std::string> texts;
+  for (const v1::ListedStep& step : snapshot.applied().steps()) {
+    if (is_text(step.id())) texts.push_back(step.id());
+  }
+  if (texts.empty() || texts.size() > kStandingTextsMax) return;
+  const std::size_t room = std::min(kStandingTextsMax - texts.size(),
+                                    kPlanStepsMax - static_cast<std::size_t>(snapshot.applied().steps_size()));
+  for (const StepId& id : std::span(superseded).last(std::min(superseded.size(), room))) {
+    if (std::ranges::count(texts, id.value) > 0) continue;  // replaced since the snapshot was read
+    texts.push_back(id.value);
+    v1::ListedStep& step = *snapshot.mutable_applied()->add_steps();
+    step.set_id(id.value);
+    step.set_stage(v1::STAGE_PRE_DEPLOY);
+  }
+  std::vector<std::string> standing(snapshot.standing().begin(), snapshot.standing().end());
+  std::erase_if(standing, is_text);
+  const auto newest = static_cast<std::ptrdiff_t>(std::min(standing.size(), kStandingVersionsMin));
+  standing.insert(standing.end() - newest, texts.begin(), texts.end());
+  snapshot.mutable_standing()->Assign(standing.begin(), standing.end());
 }
 
 }  // namespace syzygy::workflow

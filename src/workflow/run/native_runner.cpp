@@ -60,7 +60,10 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
   named_ = current->snapshot.target == context_.config.target;
   deferred_ = deferred_text(current->plan);
   if (auto unknown = applier::last_of_unknown_stage(plan)) last_unknown_ = std::move(unknown);
-  return to_pending(*current, identity);
+  const auto superseded = SYZYGY_TRY(migrations_.repeatables().superseded(current->snapshot, plan));
+  Pending pending = to_pending(*current, identity);
+  if (pending.snapshot) list_repeatable_texts(superseded, *pending.snapshot);
+  return pending;
 }
 
 // Checks the release once, and lets the veto watch what the plan removes.

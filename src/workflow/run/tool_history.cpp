@@ -82,6 +82,8 @@ std::optional<db::Finding> diagnose_drift(const Config& config, Migrations& migr
 void update_tool_history(const Context& context, Migrations& migrations, Ended& ended) {
   if (ended.exit_code != kExitOk) return;
   migrations.update_history(actor_of(context.config), ended.by_this_process);
+  if (ended.outcome != Outcome::kVoted)
+    migrations.repeatables().record(migrations.directory(), actor_of(context.config));
   if (!migrations.records_ahead()) return;
   const db::Deadline deadline(database_wait_limit(context.config));
   auto change = record_deferred(context.config, migrations);

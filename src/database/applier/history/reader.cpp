@@ -51,6 +51,14 @@ Result<std::vector<history::AuditEntry>> HistoryReader::audit() {
                                                                  });
 }
 
+Result<std::vector<history::AuditEntry>> HistoryReader::deployments() {
+  using Entries = std::vector<history::AuditEntry>;
+  return session_.with_retries<Entries>("read the recorded deployments", [&]() -> db::Sql<Entries> {
+    const int version = SYZYGY_TRY(ledger_.version());
+    return version == 0 ? Entries{} : ledger_.deployments();
+  });
+}
+
 db::Sql<history::Snapshot> HistoryReader::reread(const RoundId& round) {
   SYZYGY_TRY(db_.begin_read());
   auto snap = read_history(round);

@@ -17,6 +17,7 @@ class HistoryReader {
   Result<history::Snapshot> snapshot(const RoundId& round);
   Result<std::vector<history::HistoryEntry>> history();
   Result<std::vector<history::AuditEntry>> audit();
+  Result<std::vector<history::AuditEntry>> deployments();
 
   // Never reconnects, so that the session keeps its step lock. REQUIRES: no transaction.
   db::Sql<history::Snapshot> reread(const RoundId& round);

@@ -13,8 +13,9 @@ constexpr std::string_view kBaselines =
 db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   const std::string baselines(kBaselines);
   const std::string repeatables =
-      "select script, checksum from {table} f where success and version is null and type = 'SQL' and installed_rank = "
-      "(select max(installed_rank) from {table} g where g.version is null and g.script = f.script and g.success)";
+      "select script, checksum, case when installed_rank = (select max(installed_rank) from {table} g where g.version "
+      "is null and g.script = f.script and g.success) then 'last' else '' end from {table} f where success and version "
+      "is null and type = 'SQL'";
   const auto all = SYZYGY_TRY(ask_all(
       db, history.table,
       {"select version from {table} f where success and version is not null and type not in " + baselines +
@@ -28,7 +29,13 @@ db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   history.versions = first_column(all.front());
   history.programs = first_column(all[4]);
   if (!baseline.empty()) history.baseline = baseline.front()[0];
-  for (const db::Row& row : all[2]) history.repeatables.emplace_back(row[0], row[1]);
+  for (const db::Row& row : all[2]) {
+    if (row[2] == "last") {
+      history.repeatables.emplace_back(row[0], row[1]);
+    } else {
+      history.replaced_repeatables.emplace(row[0], row[1]);
+    }
+  }
   history.dirty = !failed.empty();
   if (history.dirty) history.dirty_version = failed.front()[0];
   return {};
