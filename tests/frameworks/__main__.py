@@ -27,9 +27,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "frameworks",
         nargs="*",
-        default=list(report.recorded("syzygy")),
+        default=list(PROJECTS),
         metavar="FRAMEWORK",
-        help=f"{', '.join(PROJECTS)} [those in results/]",
+        help=f"{', '.join(PROJECTS)} [all]",
     )
     parser.add_argument("--changes", nargs="+", choices=[one.name for one in CHANGES], metavar="CHANGE", help="%(choices)s")
     parser.add_argument("--only", choices=report.MODES, help="run only with Syzygy, or only with the framework's own command")
