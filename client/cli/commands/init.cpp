@@ -39,12 +39,10 @@ std::string configuration_text(const migration::DetectedProject& project, const 
          (settings.dialect
               ? toml_line("dialect", settings.dialect == migration::Dialect::kSqlite ? "sqlite" : "postgresql")
               : "") +
-         "# split leaves each migration as it is, and writes a file of steps beside it. Earlier versions refuse "
-         "this.\n" +
+         "# split leaves each migration as it is, and writes a file of steps beside it.\n" +
          toml_line("steps_files", true) + toml_line("steps_format", 2) +
          (dialect_of(settings) == migration::Dialect::kPostgres
-              ? "# Keep a copy of what a migration drops, for syzygy dropped restore. Earlier versions refuse this "
-                "too.\n" +
+              ? "# Keep a copy of what a migration drops, for syzygy dropped restore.\n" +
                     toml_line("keep_dropped", "7d")
               : "");
 }
@@ -144,7 +142,7 @@ Exit run_command(const Context& context, const InitArgs&) {
     return exit_with(kExitUsage, std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
                                      "; run this command in a directory that this user can write to");
   }
-  const char* attributes = mark_steps_as_generated() ? "; .gitattributes marks *.steps as generated" : "";
+  const char* attributes = mark_steps_as_generated() ? "\n.gitattributes marks *.steps as generated" : "";
   std::string notes(facts_of(migration::orm_of_project(project->directory)).required_setting);
   if (!notes.empty()) notes += "\n";
   if (preset && lacks_initializer(preset->tool)) notes += SYZYGY_TRY(write_initializer(preset->tool));
@@ -156,12 +154,10 @@ Exit run_command(const Context& context, const InitArgs&) {
           ? "syzygy new NAME, then set DATABASE_URL and run syzygy migrate --local"
           : "for a database that has these migrations, syzygy history adopt --database URL; for "
             "a new one, set DATABASE_URL and run syzygy migrate --local";
-  print_result(s,
-               {{"file", kConfigurationFile}, {"dir", directory}, {"format", project->format}, {"evidence", evidence}},
-               "wrote syzygy.toml: dir " + directory + ", format " + project->format +
-                   (evidence.empty() ? "" : " (detected from " + evidence + ")") +
-                   "\nsteps_files is on, so every region needs this version of syzygy or a later one" + attributes +
-                   "\n" + notes + "next: " + next);
+  print_result(
+      s, {{"file", kConfigurationFile}, {"dir", directory}, {"format", project->format}, {"evidence", evidence}},
+      "wrote syzygy.toml: dir " + directory + ", format " + project->format +
+          (evidence.empty() ? "" : " (detected from " + evidence + ")") + attributes + "\n" + notes + "next: " + next);
   return kExitOk;
 }
 

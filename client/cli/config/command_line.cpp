@@ -55,10 +55,10 @@ std::string resolve_command(const CLI::App& app, std::vector<const char*>& words
     std::string names;
     for (const CLI::App* sub : app.get_subcommands([](const CLI::App*) { return true; })) {
       if (sub->get_name() == word) return {};
-      append_item(names, ", ", sub->get_name());
+      append_item(names, ", ", sub->get_name() == "sever" ? "abort" : sub->get_name());
     }
     return "syzygy: unknown command \"" + ascii_excerpt(word) + "\"; the commands are " + names +
-           "\nSee: syzygy --help\n";
+           "\nSee: syzygy --help, which also says how to undo a change\n";
   }
   return {};
 }
@@ -155,6 +155,14 @@ void take_wrapped_command(const CLI::App& command, std::span<const char* const> 
   if (auto* args = std::get_if<ExecArgs>(&arguments)) args->child.assign(wrapped.begin(), wrapped.end());
 }
 
+// An operator who has typed the credentials needs them in the next command too. A pipeline's or an instance's are of no
+// use to the person who reads its log, and a shell that has them in its environment needs no flag.
+bool shares_credentials(const Flags& flags, const Settings& s) {
+  constexpr std::string_view kUnattended[] = {"migrate", "exec", "wait", "can-deploy", "run", "sidecar"};
+  const auto is_typed = [&](const char* flag) { return flags.has(flag) && flags.origin(flag) == Origin::kCommandLine; };
+  return std::ranges::count(kUnattended, s.command) == 0 && (is_typed("--token-file") || is_typed("--cert-file"));
+}
+
 // Checks the settings from all sources together, and fills in those that follow from others. Returns what is wrong.
 std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
                               const std::function<const char*(const std::string&)>& environment) {
@@ -167,6 +175,7 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
     return "--reason \"...\" is a placeholder; replace it with the reason for this action";
   }
   if (!s.ca_file.empty()) s.tls = true;
+  s.shares_credentials = shares_credentials(flags, s);
   if (std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty()) return wrong;
   if (std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty()) return wrong;
   return not_text(s, arguments);

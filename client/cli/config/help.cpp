@@ -45,6 +45,12 @@ To ship a release:
   syzygy run -- ./server          # each instance
   syzygy migrate --post-deploy    # with --deployed after a region has deployed, and without it on a schedule
 
+To undo:
+  syzygy presence gate --pause --reason REASON   # hold every pending drop
+  syzygy abort --reason REASON                   # stop the migration that is running
+  syzygy withdraw ID --reason REASON             # take back a merged migration that has not run
+  syzygy dropped restore TABLE.COLUMN            # bring back the data of a dropped table or column
+
 In syzygy.toml:       target = "shop", daemon = "HOST:7411", regions = ["eu", "us", "ap"], hold = "2h"
 In the environment:   DATABASE_URL, SYZYGY_REGION, SYZYGY_RELEASE
 
@@ -122,6 +128,14 @@ Options:
   --diff                Write nothing; show what would be written
   --base TEXT           The git revision that the branch will be merged into [the default branch]
   --database TEXT       Read the tables from this database, instead of from the earlier migrations
+
+Answers to its questions, for one FILE:
+  --stage STAGE         Run a statement before or after the deployment: pre_deploy or post_deploy
+  --default TEXT        The value of a required column in rows that a release inserts without it: COLUMN=EXPRESSION
+  --fill TEXT           Whether a new column follows the column that it is filled from: COLUMN=follow, once or existing
+  --reverse TEXT        How to compute an old column from the new ones, for old code: "COLUMN = EXPRESSION"
+  --bridge-renames      Keep the old and the new name working during the deployment
+  --allow-published     Add helper columns to a replicated table, once its subscribers have them
 
 Examples:
   syzygy split

@@ -25,7 +25,7 @@ class RealTools(StepsTest):
         directory = project.root / tool.folder
         project.site.dir = str(directory)
         self.write(tool, directory, [USERS])
-        self.ends(0, project.run("init", "--dir", tool.folder, "--format", tool.name), "every region needs this version")
+        self.ends(0, project.run("init", "--dir", tool.folder, "--format", tool.name), "marks *.steps as generated")
         self.assertIn("*.steps linguist-generated", (project.root / ".gitattributes").read_text())
         tool.migrate(directory, project.site.database)
         self.ends(0, project.run("history", "adopt"))
