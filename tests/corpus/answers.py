@@ -13,7 +13,7 @@ IGNORE_ADVICE = re.compile(r"-- syzygy:ignore(-file)? ([a-z][a-z-]+) because (.+
 # A stage answers these rules, or nothing does, so no comment names them in the listing.
 COUNTED_RULES = frozenset({"broken-trigger", "recreated-table", "rejecting-trigger"})
 # Such a comment answers no question, but accepts that a release breaks.
-ACCEPTS_BREAK = re.compile(r"if no running code is affected|if it runs nevertheless")
+ACCEPTS_BREAK = re.compile(r"if no running code is affected|if you have seen your database accept")
 
 # The line in the original, or 0 for the whole file; the rule to ignore; the names with which its reason must begin.
 Comment = tuple[int, str, str]

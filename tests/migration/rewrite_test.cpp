@@ -524,7 +524,7 @@ TEST(Split, ALongerTypeDoesNotCheckItsRowsUnderTheLock) {
   const auto unknown = split_last({"CREATE SCHEMA s CREATE TABLE t (a varchar(9) CHECK (a <> ''));\n",
                                    "ALTER TABLE s.t ALTER a TYPE varchar(20);\n"});
   ASSERT_FALSE(unknown);
-  EXPECT_THAT(unknown.error().message, HasSubstr("fix: drop it, change the type, and add it again"));
+  EXPECT_THAT(unknown.error().message, HasSubstr("fix: drop the constraint, change the type, and add"));
 }
 
 TEST(Split, AChangeOfTypeThatBuildsIndexesUsesACopy) {

@@ -121,7 +121,7 @@ class Splitter {
       if (const auto hidden = hidden_character(draft_.options.dialect, draft_.up.statements[i].text)) {
         return draft_.refuse(i, "SQL_HIDDEN_CHARACTER",
                              "this statement has " + hidden->name + " outside a string or comment",
-                             {edit_fix("replace it with " + hidden->instead)});
+                             {edit_fix("replace the character with " + hidden->instead)});
       }
     }
     return {};

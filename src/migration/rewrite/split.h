@@ -6,6 +6,7 @@
 // argument.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -64,11 +65,12 @@ struct SplitOptions {
   Orm orm = Orm::kUnknown;  // see orm_of()
   Unreleased unreleased = {};
   bool batches_constants = true;  // see pieces/constant_fills.h
-  // The SQL of the steps that the migration has now. They may have run, so a recipe that has changed since a release
-  // writes the form that it finds there.
-  std::string existing_steps = {};
   // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
   std::span<const GeneratedStep> written_steps = {};
+
+  [[nodiscard]] bool has_written(std::string_view text) const {
+    return std::ranges::any_of(written_steps, [&](const GeneratedStep& step) { return step.up.text.contains(text); });
+  }
 
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {

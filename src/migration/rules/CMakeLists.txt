@@ -49,5 +49,8 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   fails_release/rejecting_trigger.cpp fails_release/rename_column.cpp fails_release/rename_enum_value.cpp
   fails_release/rename_routine_or_type.cpp fails_release/rename_table.cpp fails_release/rename_view.cpp
   fails_release/required_generated_column.cpp fails_release/revoke.cpp fails_release/row_security.cpp fails_release/set_not_null.cpp
-  fails_release/stale_copy.cpp fails_release/stale_fill.cpp fails_release/text_to_enum.cpp fails_release/view_loses_grants.cpp)
-target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage)
+  fails_release/stale_copy.cpp fails_release/stale_fill.cpp fails_release/text_to_enum.cpp fails_release/view_loses_grants.cpp
+  fails_release/changed_increment.cpp
+  # What a branch does to the objects of Flyway's repeatable migrations
+  repeatables/objects.cpp repeatables/questions.cpp repeatables/repeatables.cpp)
+target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage PRIVATE fmt::fmt)

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace syzygy::migration {
@@ -24,10 +25,12 @@ enum class AnsweringSetting : std::uint8_t {
   kSeverity,       // "off" or "note" in [lint.severity]; also for every rule with Consequence::kBlocksTable
 };
 
-// How an objection is put to the author. An ignore comment answers every objection.
+// How an objection is put to the author. An ignore comment answers every objection. Each answer must make sense
+// without the question; tests/questions shows them all as they are printed.
 struct Ruling {
-  std::string_view question = {};  // what only the author can know; empty if the harm is certain
-  std::string_view instead = {};   // the fix, where split has no recipe; if neither, the finding's safe form
+  // What only the author can know; empty if the harm is certain. It may name {object} or {column}.
+  std::string_view question = {};
+  std::string_view instead = {};  // the fix, where split has no recipe; if neither, the finding's safe form
   std::optional<std::string_view> split_flags = {};  // set if it has one
   AnsweringSetting setting = AnsweringSetting::kNone;
   bool only_before_deployment = false;  // lint reports it in both stages, for the rows that exist
@@ -36,19 +39,31 @@ struct Ruling {
   // No stage or recipe avoids the harm, and the author has asked for the change. `split` and `migrate` only warn.
   bool only_check_stops = false;
   bool changes_model = false;  // `instead` does
-  // When to choose the fix, and when to accept the harm that the question is about.
-  std::string_view if_no = "if not";
-  std::string_view if_yes = "if so";
+  // When to choose the fix.
+  std::string_view if_no = "if running code may be affected";
+  // When to accept the harm, and what happens then.
+  std::string_view if_yes = "if no running code is affected, run the statement as written";
+  bool fails_on_any_row =
+      false;  // so an ignore comment, which would only move the failure to production, is not offered
 };
 
-inline constexpr std::string_view kMoveLater = "move the statement to a post_deploy migration";
+inline constexpr std::string_view kMoveLater =
+    "move the statement to a post_deploy migration, which runs once old code has stopped";
 inline constexpr std::string_view kKeepBothNames =
     "keep the name, or add the new one now and drop the old one in a post_deploy migration";
-inline constexpr std::string_view kUseNewColumn = "add a column of the new type under a new name";
-inline constexpr std::string_view kOldCodeObeys = "Does everything that old code writes satisfy it?";
-inline constexpr std::string_view kNewCodeObeys = "Does new code work while it is still enforced?";
-inline constexpr std::string_view kMayMissWrites = "May those writes be missed?";
-inline constexpr std::string_view kMayLoseWrites = "May those writes be lost?";
+inline constexpr std::string_view kUseNewColumn =
+    "add a column of the new type under a new name, so that each release has its own column";
+inline constexpr std::string_view kIfOldCodeViolates = "if old code may violate the constraint";
+inline constexpr std::string_view kIfOldCodeObeys =
+    "if old code never violates the constraint, enforce the constraint while old code still runs";
+inline constexpr std::string_view kToKeepValues = "to keep the values";
+inline constexpr std::string_view kIfValuesMayBeLost = "if the values may be lost, let the release discard them";
+inline constexpr std::string_view kToKeepWrites = "to keep every write";
+inline constexpr std::string_view kIfWritesMayBeLost =
+    "if the copy misses no write, or the missed writes may be lost, keep only what was copied";
+
+// The ruling's question about, for example, "table orders" and "column orders.total".
+std::string question_about(const Ruling& ruling, std::string_view object, std::string_view column = {});
 
 // "data is lost or exposed"
 std::string_view to_string(Consequence consequence);

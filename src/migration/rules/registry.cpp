@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -10,6 +12,7 @@ namespace {
 
 constexpr std::array kAll = {&kAddNotNullColumn,
                              &kChangeType,
+                             &kChangedIncrement,
                              &kChangedKeyAction,
                              &kDefaultDroppedAtOnce,
                              &kDomainConstraint,
@@ -199,6 +202,10 @@ std::string_view to_string(Severity severity) {
       break;
   }
   return "error";
+}
+
+std::string question_about(const Ruling& ruling, std::string_view object, std::string_view column) {
+  return fmt::format(fmt::runtime(ruling.question), fmt::arg("object", object), fmt::arg("column", column));
 }
 
 std::string_view to_string(Consequence consequence) {

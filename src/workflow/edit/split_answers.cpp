@@ -239,11 +239,13 @@ Result<void> check_recorded_reverses(const migration::Migration& migration, Spli
   for (const migration::Reverse& reverse : *recorded)
     append_item(flags, " ", "--reverse " + for_shell(assignment_of(reverse)));
   return std::unexpected(migration::error_with(
-      "SPLIT_REFUSED", {.file = migration.up.path,
-                        .problem = "its steps copy new code's writes back, which this split would end",
-                        .question = "Is the expression still right?",
-                        .fixes = {migration::split_fix("if so", flags),
-                                  migration::edit_fix("to split without --reverse, delete " + file.path + " first")}}));
+      "SPLIT_REFUSED",
+      {.file = migration.up.path,
+       .problem =
+           "the existing steps copy new code's writes back to the old columns, but this command has no --reverse",
+       .question = "Does the earlier --reverse expression still compute the old columns from the new ones?",
+       .fixes = {migration::split_fix("if the expression is still right, keep copying new code's writes back", flags),
+                 migration::edit_fix("to split without --reverse, delete " + file.path + " first")}}));
 }
 
 }  // namespace syzygy::workflow

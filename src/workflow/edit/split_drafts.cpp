@@ -33,16 +33,16 @@ SplitDrafts::SplitDrafts(SplitSubject subject) : of_(std::move(subject)), input_
     const std::string_view text = trim(step.up.text, "\n");
     return trim(migration::without_trailing_blanks(migration::Dialect::kPostgres, text), "\n") != text;
   };
-  if (of_.writes_steps && !(input_.steps_file && std::ranges::any_of(input_.steps_file->steps, has_blanks)))
+  if (writes_steps_ && !(input_.steps_file && std::ranges::any_of(input_.steps_file->steps, has_blanks)))
     input_.up.text = migration::without_trailing_blanks(dialect_of(of_.config), input_.up.text);
-  unreleased_ = migration::find_unreleased({of_.migrations.data(), &of_.migration}, of_.unreleased,
-                                           verdict_options(of_.config).stages);
+  if (writes_steps_) input_.down.reset();  // it stays whole, and reverts all of the steps
+  unreleased_ = of_.directory.unreleased_before(of_.migration, of_.unreleased);
 }
 
 Draft SplitDrafts::with(const SplitAnswers& answers) const {
   auto options = options_with(answers);
   if (!options) return refused(options.error());
-  if (auto losses = losses_of(of_.migration, of_.migrations, *options, of_.project); !losses.empty())
+  if (auto losses = losses_of(of_.migration, written_, *options, of_.project); !losses.empty())
     return refused("NEEDS_DECISION", std::move(losses));
   Draft draft = draft_of(*options, answers);
   if (draft.files.empty() && draft.is_refused() && draft.verdict.only_asks) {
@@ -65,18 +65,15 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   auto options = SYZYGY_TRY(split_options_of(of_.config, answers));
   SYZYGY_TRY(check_recorded_reverses(of_.migration, options));
   if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
-  options.writes_steps = of_.writes_steps;
+  options.writes_steps = writes_steps_;
   options.unreleased = unreleased_;
   if (of_.migration.steps_file) options.written_steps = of_.migration.steps_file->steps;
   options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir));
-  if (of_.migration.steps_file) {
-    for (const migration::GeneratedStep& step : of_.migration.steps_file->steps) options.existing_steps += step.up.text;
-  }
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;
   if (of_.schema.database) options.catalogue = &*of_.schema.database;
-  options.earlier = {of_.migrations.data(), &of_.migration};
-  options.later = {&of_.migration + 1, of_.migrations.data() + of_.migrations.size()};
+  options.earlier = {written_.data(), &of_.migration};
+  options.later = {&of_.migration + 1, written_.data() + written_.size()};
   return options;
 }
 
@@ -97,7 +94,7 @@ Draft SplitDrafts::draft_of(const migration::SplitOptions& options, const SplitA
     };
     auto questions = migration::with_later_questions(split.error(), options, as_typed);
     for (migration::Diagnostic& one : questions)
-      offer_unsplit_stages(one, of_.migration, of_.migrations, options, of_.project);
+      offer_unsplit_stages(one, of_.migration, written_, options, of_.project);
     return refused(split.error().reason, std::move(questions));
   }
   if (auto note = note_on_shared_answer(input_, options, *scoped)) split->notes.push_back(*note);
@@ -110,18 +107,13 @@ Result<Draft> SplitDrafts::laid_out(migration::SplitResult split, const migratio
   std::set<std::string> paths{of_.migration.up.path};
   const std::vector<migration::SplitSource> sources = std::move(split.sources);
   if (split.parts.empty())
-    return Draft{
-        std::move(split), {}, judge_split(of_.migration, of_.migrations, paths, sources, options, of_.project)};
-  auto laid = SYZYGY_TRY(
-      of_.writes_steps ? steps_file_of(split, options, answers)
-                       : lay_out(of_.listing, of_.format.name, options.dialect, of_.migrations, of_.migration, split));
-  if (laid.empty() && of_.writes_steps) return Draft{std::move(split)};
-  migration::Listing listing = of_.listing;
-  for (const migration::LaidFile& one : laid) {
-    add_to_listing(one, listing);
-    paths.insert((listing.path / one.name).string());
-  }
-  const auto after = SYZYGY_TRY(migration::read_listing(listing, source_options(of_.config)));
+    return Draft{std::move(split), {}, judge_split(of_.migration, written_, paths, sources, options, of_.project)};
+  auto laid = SYZYGY_TRY(writes_steps_ ? steps_file_of(split, options, answers)
+                                       : lay_out(of_.directory.listing(), of_.directory.format().name, options.dialect,
+                                                 written_, of_.migration, split));
+  if (laid.empty() && writes_steps_) return Draft{std::move(split)};
+  for (const migration::LaidFile& one : laid) paths.insert((of_.directory.listing().path / one.name).string());
+  const auto after = SYZYGY_TRY(of_.directory.after_split(of_.migration, laid));
   return Draft{std::move(split), std::move(laid),
                judge_split(of_.migration, after, paths, sources, options, of_.project)};
 }
@@ -131,14 +123,14 @@ Result<std::vector<migration::LaidFile>> SplitDrafts::steps_file_of(const migrat
                                                                     const migration::SplitOptions& options,
                                                                     const SplitAnswers& answers) const {
   const std::string flags = flags_to_record(options, split, !keeps_following(answers));
-  auto file = SYZYGY_TRY(lay_out_steps(of_.listing, of_.format, of_.migration, split, flags,
+  auto file = SYZYGY_TRY(lay_out_steps(of_.directory.listing(), of_.directory.format(), of_.migration, split, flags,
                                        static_cast<migration::StepsFormat>(of_.config.steps_format)));
   if (!of_.is_stale && has_current_steps(of_.migration) &&
       file.bytes == migration::without_binding_and_digests(file.was))
     return std::vector<migration::LaidFile>{};
-  if (!binding_) binding_ = migration::binding_of(options.dialect, of_.migrations, of_.migration);
-  binding_->used_database = options.catalogue != nullptr;
-  file.bytes = with_digests(with_binding(std::move(file.bytes), *binding_), options.dialect, of_.migration,
+  migration::StepsBinding binding = of_.directory.binding_of(of_.migration, split.released_with);
+  binding.used_database = options.catalogue != nullptr;
+  file.bytes = with_digests(with_binding(std::move(file.bytes), binding), options.dialect, of_.migration,
                             stages_to_record(answers, options.dialect, of_.migration));
   return std::vector{std::move(file)};
 }
@@ -152,19 +144,6 @@ bool SplitDrafts::keeps_first_step(const Draft& draft) const {
   const auto now =
       migration::read_steps_file(dialect_of(of_.config), draft.files.front().bytes, old.path, of_.migration);
   return !now.steps.empty() && migration::same_file(now.steps.front().up.content, old.steps.front().up.content);
-}
-
-void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing) {
-  if (!laid.name.ends_with(".sql")) {
-    listing.others[laid.name] = laid.bytes;
-    return;
-  }
-  auto place = std::ranges::lower_bound(listing.files, laid.name, {}, &migration::SourceFile::name);
-  if (place == listing.files.end() || place->name != laid.name) {
-    place = listing.files.insert(place, {laid.name, listing.path / laid.name, {}, {}});
-  }
-  place->text = migration::clean_text(laid.bytes, laid.name).value_or(laid.bytes);
-  place->bytes = place->text == laid.bytes ? "" : laid.bytes;
 }
 
 }  // namespace syzygy::workflow

@@ -15,9 +15,9 @@ std::string row_verdict(const rows::RowCheck& check) {
   if (check.outcome == kSatisfied) return "no row violates it";
   if (!check.reversed.empty()) {
     return fmt::format(
-        "it does not give back the value of {}. Is that intended? If not, split again with a corrected --reverse. If "
-        "it "
-        "is, write this above the UPDATE, and split again: -- syzygy:ignore {} because REASON",
+        "it does not give back the value of {}. If old code needs the exact values, split again with a corrected "
+        "--reverse. If old code may read the other values, write this above the UPDATE, and split again: -- "
+        "syzygy:ignore {} because REASON",
         check.rows ? quantity(*check.rows, "row") : "at least one row", migration::kLossyReverse);
   }
   if (!check.rows) return "at least one row violates it: " + check.why + ". Correct the rows in an earlier migration";

@@ -23,8 +23,8 @@ class Answer(NamedTuple):
     value: str = ""  # for the fix's placeholder
 
 
-UPSERTS = Answer("work without the key", "--stage pre_deploy")
-RECONNECT = Answer("reconnected", "ignore prepared-result-type", "the driver prepares them again")
+UPSERTS = Answer("does not have this unique key yet", "--stage pre_deploy")
+RECONNECT = Answer("prepared statements", "ignore prepared-result-type", "the driver prepares them again")
 
 
 def schema(database: str) -> list[str]:
@@ -141,7 +141,7 @@ class Prisma(ChangeTest):
     def test_required_column(self) -> None:
         self.ship(
             ("role?", "role?\nupdated_at DateTime @updatedAt"),
-            answers=[Answer("and the rows that exist?", "--default", "'now()'")],
+            answers=[Answer("in the rows that old code inserts?", "--default", "'now()'")],
             steps=True,
         )
 

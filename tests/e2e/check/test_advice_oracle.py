@@ -36,7 +36,7 @@ class AdviceTest(unittest.TestCase):
         said = []
         faults, _ = follow_advice([SUBJECTS["unverified-swap/1"]], False, said.append)
         self.assertEqual(faults, [], REPLAY)
-        self.assertIn("check then asks: Does the driver retry", "\n".join(said))
+        self.assertIn("check then asks: Can the application recover", "\n".join(said))
 
 
 class FaultyAdviceTest(unittest.TestCase):

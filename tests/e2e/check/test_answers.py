@@ -55,7 +55,7 @@ class SplitTest(BranchTest):
         self.assertEqual([self.stages_with(text) for text in ("UPDATE", "one_size")], [["pre_deploy"], ["post_deploy"]])
 
     def test_the_stage_of_an_update_moves_no_other_statement(self):
-        self.assertIn("Does new code work without the key?", self.split(UPDATE + ADD_KEY, "pre_deploy", code=REFUSED))
+        self.assertIn("does not have this unique key yet?", self.split(UPDATE + ADD_KEY, "pre_deploy", code=REFUSED))
         self.split(UPDATE + WIDEN, "post_deploy")
         self.assertEqual([self.stages_with(text) for text in ("UPDATE log", "RENAME")], [["post_deploy"], ["pre_deploy"]])
 
@@ -91,7 +91,7 @@ class SplitTest(BranchTest):
         cleanup = "DELETE FROM items a USING items b WHERE a.code = b.code AND a.id > b.id;\n"
         for sql in (cleanup + ADD_KEY, "ALTER TABLE log ADD PRIMARY KEY (line);\n"):
             refusal = self.split(sql, code=REFUSED)
-            self.assertIn("Does new code work without the key?", refusal)
+            self.assertIn("does not have this unique key yet?", refusal)
             self.assertNotRegex(refusal, r"--stage \S*pre_deploy")
 
     def test_a_change_that_moves_to_the_other_stage_is_named(self):

@@ -112,7 +112,9 @@ class SplitAnswersTest(SplitFilesTest):
 
     def test_a_new_key_serves_the_upserts_of_new_code_if_the_author_says_so(self):
         change = "ALTER TABLE items ADD UNIQUE (code);\n"
-        self.assertRegex(self.refusal(change), r"(?s)ON CONFLICT.*--stage pre_deploy\n  or: if so: .*--stage post_deploy")
+        self.assertRegex(
+            self.refusal(change), r"(?s)ON CONFLICT.*--stage pre_deploy\n  or: if new code works without the key.*--stage post_deploy"
+        )
         (self.dir / "0002_change.sql").unlink()
         self.split(change, "--stage", "pre_deploy")
         self.migrate("--pre-deploy")

@@ -7,7 +7,7 @@ from .changes import PRE, Change, Schedule
 from .ledger import Writers
 
 _PHRASES = {
-    r"discarded|rows be lost|values may be lost|lose every row": Writers.ALL,
+    r"every row may be lost|values may be lost|lose every row": Writers.ALL,
     r"\bwrites?\b[^.?]* (be|is|are) lost": Writers.RUNNING,
     r"miss\w+ (what )?old code|old code inserts afterwards": Writers.OLD,
     r"new code has written|overwrite new code's values": Writers.NEW,

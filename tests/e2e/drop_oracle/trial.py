@@ -82,7 +82,7 @@ class _Trial:
         return []
 
     def _results_of(self, answer: Answer, branch: Branch, draft: Draft) -> list[Draft] | list[Change]:
-        if "if it runs nevertheless" in answer.fix:  # it does not
+        if "if you have seen your database accept" in answer.fix:  # it does not
             return []
         change = _subject_of(answer.problem, branch.release)
         if result := typed(answer, draft, change):

@@ -63,7 +63,9 @@ class TypeChangeTest(ContractTest):
 
     def test_the_alternative_in_the_question_works(self):
         question = self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES)
-        self.pre_deploy(question.split("use a new name: ")[1].splitlines()[0], "--reverse", "price = price_new / 100.0", base=PRICES)
+        self.pre_deploy(
+            question.split("replace the statement with: ")[1].splitlines()[0], "--reverse", "price = price_new / 100.0", base=PRICES
+        )
         self.execute("INSERT INTO items (id, price) VALUES (3, 19.99); INSERT INTO items (id, price_new) VALUES (4, 1999)")
         self.assertEqual(self.finish("price_new"), [1000, 2000, 1999, 1999])
 

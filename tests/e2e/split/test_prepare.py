@@ -145,7 +145,7 @@ class WholeBranch(Branch):
         self.assertEqual([path.name for path in self.root.glob("m/*.steps")], ["0007_both.steps"])
         self.write("0007_both.sql", REQUIRED + CONVERT.replace("int", "bigint"))
         said = self.syzygy("split", code=65).stdout
-        self.assertIn("Does new code work with the old type?", said)
+        self.assertIn("while old and new code both use the column?", said)
         self.assertNotIn("--default", said)
 
     def test_a_new_marker_or_flag_replaces_a_recorded_stage(self):
@@ -233,7 +233,7 @@ class Prisma(Branch):
 
     def test_a_new_enum_value_is_a_question(self):
         self.write(self.second, "ALTER TYPE mood ADD VALUE 'glad';\n")
-        self.assertIn("does not write it?", self.syzygy("split", code=65).stdout)
+        self.assertIn("no code writes the new value", self.syzygy("split", code=65).stdout)
         self.converse(("Enter to skip): ", "2"), ("Reason: ", "the next release writes it"))
 
     def test_a_dropped_required_column_needs_a_default(self):

@@ -1062,7 +1062,7 @@ class SqliteTest(SplitCase):
             ("ALTER TABLE users DROP COLUMN email;", (), "NOT NULL without a default"),
             ("ALTER TABLE users RENAME COLUMN name TO full_name;", ("--bridge-renames",), "keep the name"),
             ("ALTER TABLE users RENAME TO people;", (), "keep the name"),
-            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "When can it run?"),
+            ("CREATE UNIQUE INDEX one_email ON users (email);", (), "reject duplicates already while old code runs?"),
             (both, (), "rebuild twice"),
             (gone, (), "NOT NULL without a default"),
             (both.replace("level int DEFAULT 1", "level int NOT NULL"), (), "the rebuild adds column level"),

@@ -101,6 +101,12 @@ class FailureTest(ReverseTest):
         self.execute(self.printed(said, "UPDATE items"))
         self.assertEqual(self.finish("state::text"), ["new", "paid"])
 
+    def test_the_reverse_is_derived_for_an_enum_that_the_database_has(self):
+        created, change = TO_ENUM.split("\n", 1)
+        self.pre_deploy(change, "--database", self.project.database, base=STATUSES + created)
+        self.execute("UPDATE items SET state = 'paid' WHERE id = 1")
+        self.assertEqual(self.values("status"), ["paid", "new"])
+
     def test_a_value_that_the_old_column_cannot_hold_is_rejected_as_split_said(self):
         self.assertIn("rejected if column status cannot hold the result (type varchar(5), NOT NULL)", self.said(TO_ENUM, base=STATUSES))
         self.reset()
@@ -197,7 +203,7 @@ class AdviceTest(ReverseTest):
         self.project.write(m0002_change=LOCALE + "ALTER TABLE items ADD size int;\n")
         refused = syzygy(*split, env=env)
         self.assertEqual(refused.code, 65, refused.err)
-        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("if so: syzygy ")[2].splitlines()[0]), env=env).err)
+        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("writes back: syzygy ")[2].splitlines()[0]), env=env).err)
         self.project.write(m0002_change="ALTER TABLE items ADD size int;\nCREATE INDEX ON items (size);\n")
         self.assertEqual(syzygy(*split, env=env).code, 0)
 
@@ -225,7 +231,7 @@ class AdviceTest(ReverseTest):
             (CENTS + DROP_PRICE, "price = cents * random()", "is volatile", PRICES),
             (CENTS + DROP_PRICE, EUROS[1], "trigger cap fires on UPDATE OF", PRICES + TRIGGER.format("OF price")),
             (both + "ALTER TABLE items DROP price, DROP tax;", EUROS[1], '--reverse "tax = EXPRESSION"', PRICES),
-            (GIVEN + "CREATE INDEX ON items (given);\n" + FAMILY + DROP_NAME, JOIN_NAME[1], "move it below", NAMES),
+            (GIVEN + "CREATE INDEX ON items (given);\n" + FAMILY + DROP_NAME, JOIN_NAME[1], "move that line below", NAMES),
         ):
             with self.subTest(message):
                 self.assertIn(message, self.refusal(change, "--reverse", reverse, base=base))

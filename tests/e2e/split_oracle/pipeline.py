@@ -13,7 +13,7 @@ from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE, STEPS_FILE, Files, Wo
 
 REFUSED = 65
 _STAGES = ("post_deploy", "pre_deploy")
-_RACE_ONLY = "Does the application avoid that, or retry?"
+_RACE_ONLY = "Can the application accept a rare unique violation"
 
 
 @dataclass(frozen=True)
@@ -124,9 +124,12 @@ def _check(workspace: Workspace, case: Case, files: Files, flags: list[str] | No
     """The next release's migration is checked together with this release, which saves a run unless there is a problem."""
     report = stages_of(workspace.check({**files, NEXT_FILE: case.next_release} if case.next_release else files), warnings)
     if case.next_release and isinstance(report, Refusal):
-        blocked, report = report, stages_of(workspace.check(files), warnings)
+        # As one release they may raise a question that neither has, such as whether an added column replaces a dropped one.
+        report = stages_of(workspace.check(files), warnings)
         if not isinstance(report, Refusal):
-            raise Violation("the next release is blocked", blocked.message)
+            following = stages_of(workspace.check({**files, NEXT_FILE: case.next_release}, merged=files))
+            if isinstance(following, Refusal):
+                raise Violation("the next release is blocked", following.message)
     trace(f"==== syzygy check: {report}")
     if isinstance(report, Refusal):
         return report

@@ -114,7 +114,8 @@ Result<void> check_triggers_are_skipped(const SplitDraft& draft) {
     return draft.refuse(
         piece.statement, "SPLIT_REFUSED",
         "this statement runs while triggers are disabled, and split has no backfill for it that could skip them",
-        {edit_fix("move it, with the DISABLE and ENABLE TRIGGER, to a migration of its own, and set its stage with -- "
+        {edit_fix("move the statement, with the DISABLE and ENABLE TRIGGER, to a migration of its own, and set its "
+                  "stage with -- "
                   "syzygy:stage")});
   }
   return {};

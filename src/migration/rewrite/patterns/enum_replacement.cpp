@@ -197,15 +197,16 @@ class EnumWriter {
 
   Result<std::vector<Restated>> write() {
     const bool accepted = draft_.options.stage_for(first_.statement.place.line) == Stage::kPostDeploy;
-    if (const std::string problem = obstacle(); !problem.empty() && !accepted) {
+    if (const std::string meanwhile = obstacle(); !meanwhile.empty() && !accepted) {
       return refusal_at(
           draft_.options.dialect, draft_.migration.up.path, first_.statement,
           {"SPLIT_STAGE_NEEDED",
            "replaces " + describe(its_.type) + ", whose columns keep the old type until after the deployment",
-           problem,
-           {stage_fix("if so", Stage::kPostDeploy),
-            model_fix(
-                "if not, only add values now, and replace the type once the released code accepts all of them")}});
+           "Does new code work " + meanwhile + "?",
+           {stage_fix("if new code works " + meanwhile + ", replace the type once old code has stopped",
+                      Stage::kPostDeploy),
+            model_fix("if new code needs the final type from the start, only add values now, and replace the type once "
+                      "the released code accepts all of them")}});
     }
     std::vector<Restated> result;
     std::size_t next = 0;
@@ -245,13 +246,11 @@ class EnumWriter {
     });
   }
 
-  // A question; empty if the releases can share the column.
+  // What new code must tolerate, as a clause; empty if the releases can share the column.
   [[nodiscard]] std::string obstacle() const {
-    if (!removed_.empty() && expects_removed_values())
-      return "Does new code work while rows still have " + as_literals(removed_) + "?";
-    if (const auto moved = moved_value())
-      return "Does new code work while " + as_sql_text(*moved) + " still sorts in its old position?";
-    return is_mapped() ? "May USING also convert the values that new code has written?" : "";
+    if (!removed_.empty() && expects_removed_values()) return "while rows still have " + as_literals(removed_);
+    if (const auto moved = moved_value()) return "while " + as_sql_text(*moved) + " still sorts in its old position";
+    return is_mapped() ? "although USING also converts the values that new code has written" : "";
   }
 
   [[nodiscard]] std::string type() const { return name_beside(draft_, its_.type, its_.type.name); }

@@ -161,12 +161,15 @@ Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old,
   if (!was || (is && reject_same_rows(*was, *is)) ||
       draft.options.stage_for(drop.statement.place.line) == Stage::kPostDeploy)
     return {};
-  return refusal_at(Dialect::kPostgres, draft.migration.up.path, drop.statement,
-                    {"SPLIT_STAGE_NEEDED",
-                     "replaces unique index " + old.name + ", which stays until after the deployment",
-                     "Does new code write only what the old index allows?",
-                     {stage_fix("if so", Stage::kPostDeploy),
-                      model_fix("if not, release the new index before the code that needs it")}});
+  return refusal_at(
+      Dialect::kPostgres, draft.migration.up.path, drop.statement,
+      {"SPLIT_STAGE_NEEDED",
+       "replaces unique index " + old.name + ", which stays until after the deployment",
+       "Does new code write only rows of " + describe(old.table) +
+           " that the old index allows, and use ON CONFLICT only with the old key?",
+       {stage_fix("if new code works with the old key, enforce that key until old code has stopped",
+                  Stage::kPostDeploy),
+        model_fix("if new code needs the new key, replace the index in one release, and ship that code in the next")}});
 }
 
 // Whether a statement below the new index may work only after the swap. A foreign key would bind to the old index.

@@ -125,11 +125,14 @@ Result<void> check_publications(const Context& context, const Preconditions& pre
   }
   const std::string publication = current_attachments(context).publication_of(preconditions.table);
   if (publication.empty()) return {};
-  return context.refuse({.problem = what + ". The recipe adds " + needs + ", which is in publication " + publication +
-                                    ", and a subscriber that lacks the column stops",
-                         .question = "Will you add it on each subscriber first?",
-                         .fixes = {split_fix("if so", "--allow-published")},
-                         .metadata = {{"flag", "--allow-published"}}});
+  return context.refuse(
+      {.problem = what + ". The recipe adds " + needs + ", which is in publication " + publication +
+                  ", and a subscriber that lacks the column stops",
+       .question = "Will you add " + needs + " on each subscriber before this migration runs?",
+       .fixes = {split_fix("if every subscriber will have the column, let the steps change the published table",
+                           "--allow-published"),
+                 with_condition("if a subscriber cannot get the column", maintenance_fix())},
+       .metadata = {{"flag", "--allow-published"}}});
 }
 
 void note_unvalidated_checks(const Context& context, const ObjectName& table, const std::string& column,
@@ -201,14 +204,14 @@ std::unexpected<Error> ask_about_bridge(const Context& context, std::string prob
     refusal.metadata["flag"] = "--bridge-renames";
     for (Fix& answer : refusal.fixes) answer.code.insert(0, "--bridge-renames ");
   }
-  refusal.fixes.insert(refusal.fixes.begin(), with_condition("to avoid this", keep_name_fix()));
+  refusal.fixes.insert(refusal.fixes.begin(), with_condition("to avoid every risk", keep_name_fix()));
   return context.refuse(std::move(refusal));
 }
 
 Result<void> check_rename_is_statement(const Context& context) {
   if (!context.options.bridge_renames || context.begins_with("ALTER")) return {};
   return context.refuse("a rename inside a DO block cannot be bridged",
-                        {edit_fix("write it as a statement of its own")});
+                        {edit_fix("write the rename as a statement of its own")});
 }
 
 std::string granting_block(const std::string& body) {

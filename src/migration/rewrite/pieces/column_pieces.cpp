@@ -36,7 +36,10 @@ Fix default_fix(std::string words, const Action& column, std::string_view value)
 
 std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
                                        std::string question, std::vector<Fix> other_fixes) {
-  other_fixes.insert(other_fixes.begin(), default_fix("", column));
+  other_fixes.insert(other_fixes.begin(),
+                     default_fix("to store a value in the rows that have none for " + column.part +
+                                     ", replace EXPRESSION with that value in SQL, such as 0 or 'none'",
+                                 column));
   return context.refuse({"SPLIT_DEFAULT_NEEDED",
                          std::move(problem),
                          std::move(question),
@@ -52,16 +55,22 @@ Result<void> check_given_default(const Context& context, const Action& action, c
   const Conversion value = analyze_conversion(context.schema, action.object, given, "text");
   if (!value.has_subquery && value.columns.empty()) return {};
   const std::string reads = value.has_subquery ? " has a subquery" : " names column " + value.columns.front();
-  return context.refuse(the_default + reads + ", which PostgreSQL does not allow in a default",
-                        {quoted, edit_fix("to compute it, add the column as nullable, fill it with an UPDATE, and "
-                                          "SET NOT NULL")});
+  return context.refuse(
+      the_default + reads + ", which PostgreSQL does not allow in a default",
+      {quoted, edit_fix("to compute the value, add the column as nullable, fill the column with an UPDATE, and "
+                        "SET NOT NULL")});
 }
 
 std::unexpected<Error> ask_about_two_defaults(const Context& context, const Action& action) {
   return context.ask(
       "gives " + described(action) + " one default for existing rows and another for new ones",
-      "Which one do rows get that are inserted during the deployment?",
-      {stage_fix("that for new rows", Stage::kPreDeploy), stage_fix("that for existing rows", Stage::kPostDeploy)});
+      "Which default should " + action.part + " get in the rows that either release inserts during the deployment?",
+      {stage_fix(
+           "if rows inserted during the deployment count as new rows, set the final default before the deployment",
+           Stage::kPreDeploy),
+       stage_fix("if rows inserted during the deployment count as existing rows, keep the first default until old code "
+                 "has stopped",
+                 Stage::kPostDeploy)});
 }
 
 }  // namespace syzygy::migration::recipes

@@ -205,6 +205,16 @@ void note_constraints(const Context& context, const Added& added) {
   }
 }
 
+// 0.4.0 described every mode alike. A step that may have run must keep its text, because that is in its checksum.
+const char* summary_of_trigger(const Context& context, const Bridge& bridge, FillMode mode) {
+  const auto has_earlier_summary = [&](const GeneratedStep& step) {
+    return step.up.text.contains(bridge.body) && step.up.text.contains(" on every write");
+  };
+  if (mode == FillMode::kFollow || std::ranges::any_of(context.options.written_steps, has_earlier_summary))
+    return "compute {} on every write";
+  return mode == FillMode::kOnce ? "compute {} once for each row" : "compute {} once for each existing row";
+}
+
 }  // namespace
 
 ComputedColumn computed_column(const Context& context, const Action& action, const std::string& name) {
@@ -243,23 +253,32 @@ Result<StayingInputs> ask_about_inputs(const Context& context, const ComputedCol
   if (mode && (mode != FillMode::kExisting || !needs_inserts))
     return StayingInputs{std::move(staying), *mode, {{table + "." + added.part, *mode}}};
 
-  const std::string inputs = join_text(staying, ", ");
-  std::vector fixes{
-      split_fix("all; it overwrites new code's value when " + inputs + " changes",
-                fill_flag(added.part, FillMode::kFollow)),
-      split_fix("inserts that omit it; misses old code's changes", fill_flag(added.part, FillMode::kOnce))};
+  const std::string inputs = join_text(staying, " or ");
+  std::vector fixes{split_fix(fmt::format("if {0} is always derived from {1}, compute {0} again whenever {1} changes, "
+                                          "which overwrites any other value that new code has stored",
+                                          added.part, inputs),
+                              fill_flag(added.part, FillMode::kFollow)),
+                    split_fix(fmt::format("if {1} only gives {0} its first value, fill the existing rows and each row "
+                                          "that is inserted without {0}; {0} then misses later changes of {1}",
+                                          added.part, inputs),
+                              fill_flag(added.part, FillMode::kOnce))};
   if (!needs_inserts)
-    fixes.push_back(split_fix("none; misses inserts too", fill_flag(added.part, FillMode::kExisting)));
-  std::string problem = fmt::format("fills {} from {}, which the release keeps", part_of(added), inputs);
+    fixes.push_back(split_fix(fmt::format("if only the existing rows need a value, fill only those; {} misses later "
+                                          "changes, and is not computed for any row that old code inserts",
+                                          added.part),
+                              fill_flag(added.part, FillMode::kExisting)));
+  std::string problem =
+      fmt::format("fills {} from {}, which the release keeps", part_of(added), join_text(staying, ", "));
   if (mode) {
     problem += ". Old code's inserts need a value, because the column ";
     problem += has_others ? "replaces another one" : "becomes NOT NULL";
   }
-  return context.refuse({"SPLIT_FILL_NEEDED",
-                         std::move(problem),
-                         "Until post-deploy, which writes compute it?",
-                         std::move(fixes),
-                         {{"table", table}, {"column", added.part}}});
+  return context.refuse(
+      {"SPLIT_FILL_NEEDED",
+       std::move(problem),
+       fmt::format("While both releases run, should {} change whenever {} changes?", added.part, inputs),
+       std::move(fixes),
+       {{"table", table}, {"column", added.part}}});
 }
 
 Pieces computing_pieces(const Context& context, const Action& action, const Preconditions& preconditions,
@@ -346,10 +365,12 @@ Replacement derive_column(const Context& context, const Action& action, const st
                              : column + " IS NOT NULL",
       bridge.table, bridge.backfill, bridge.condition);
 
+  const char* computes =
+      summary_of_trigger(context, bridge, kept.size() < conversion.columns.size() ? FillMode::kFollow : staying.mode);
   // After a revert, the values in the column are final.
   return computing_pieces(context, action, preconditions, guard, std::move(bridge),
                           {.columns = {computed},
-                           .start = column_purpose("compute", "compute {} on every write", action.object, name),
+                           .start = column_purpose("compute", computes, action.object, name),
                            .stop = column_purpose("stop_computing", "stop computing {}", action.object, name),
                            .after_revert = keep_values,
                            .answer = staying.answer});

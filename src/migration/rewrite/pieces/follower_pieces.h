@@ -10,9 +10,8 @@
 namespace syzygy::migration::recipes {
 
 inline std::vector<Fix> fixes_for_dependent() {
-  return {
-      maintenance_fix(),
-      edit_fix("if the application is safe without it, remove that in an earlier release, and restore it afterwards")};
+  return {maintenance_fix(), edit_fix("if the application is safe without the dependent object, drop that object in an "
+                                      "earlier release, and create the object again afterwards")};
 }
 inline constexpr const char* kUpsertRace = "simultaneous ON CONFLICT inserts of one key can get a unique violation";
 

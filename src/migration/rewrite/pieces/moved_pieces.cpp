@@ -187,7 +187,8 @@ class MoveBuilder {
         is_input_elsewhere(context_.options.later, group_.table, reverse.column)) {
       return refuse(
           reverse, "assigns a column that is also renamed, converted, or copied by a later migration",
-          {edit_fix("put all UPDATEs that read it into this migration, and the other change into another release")});
+          {edit_fix(
+              "put all UPDATEs that read the column into this migration, and the other change into another release")});
     }
     merge(conversion);
     const std::string type = context_.schema.stored_as(known.type);
@@ -232,7 +233,7 @@ class MoveBuilder {
       return context_.refuse(
           fmt::format("columns {} are filled together, because of --reverse, but line {} uses one of them before that",
                       fmt::join(columns, ", "), context_.statements[i].place.line),
-          {edit_fix("move it below their last UPDATE")});
+          {edit_fix("move that line below the last UPDATE that fills the new columns")});
     }
     return {};
   }
@@ -327,13 +328,13 @@ Replacement move_pieces(const Context& context, const Action& action, const Move
   preconditions.synchronized.assign(group.columns.begin(), group.columns.end());
   for (const Move::OldColumn& column : move.from) preconditions.synchronized.push_back(column.name);
   const bool needs_one_way = supports_one_way && !unsupported_feature(context.initial, preconditions).empty();
-  const auto guard =
-      guard_for(context, preconditions,
-                "copies between column " + name + " of " + describe(action.object) + " and " + old_columns,
-                {is_inferred ? Fix{Fix::Kind::kIgnore,
-                                   "to copy only forward (old code then misses new code's writes), add above it",
-                                   "-- syzygy:ignore one-way-copy because REASON"}
-                             : edit_fix("remove the cause in an earlier release, or split without --reverse")});
+  const auto guard = guard_for(
+      context, preconditions,
+      "copies between column " + name + " of " + describe(action.object) + " and " + old_columns,
+      {is_inferred ? Fix{Fix::Kind::kIgnore,
+                         "to copy only forward (old code then misses new code's writes), add above the statement",
+                         "-- syzygy:ignore one-way-copy because REASON"}
+                   : edit_fix("remove the cause in an earlier release, or split without --reverse")});
   // Any other obstacle also stops a copy in one direction, whose recipe knows the alternatives.
   if (!guard && is_inferred && !needs_one_way) return std::nullopt;
   if (!guard) return std::unexpected(guard.error());

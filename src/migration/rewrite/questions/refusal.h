@@ -35,12 +35,18 @@ inline std::unexpected<Error> refusal_at(Dialect dialect, const std::string& pat
 
 // Fixes that several refusals offer. offer_unsplit_stages() replaces the first with the stages that break no release.
 inline Fix unsplit_fix() { return {Fix::Kind::kMarker, "leave the file unsplit, and add", "-- syzygy:stage STAGE"}; }
-inline Fix maintenance_fix() { return edit_fix("apply it unsplit during a maintenance window"); }
-inline Fix keep_name_fix() { return model_fix("keep the name, and change only what the code calls it"); }
-inline Fix database_fix() { return split_fix("read the database's catalog", "--database URL"); }
+inline Fix maintenance_fix() { return edit_fix("apply the migration unsplit during a maintenance window"); }
+inline Fix keep_name_fix() {
+  return model_fix("keep the name in the database, and rename only in the application's code");
+}
+inline Fix database_fix() {
+  return split_fix("let split read the missing definition from a database", "--database URL");
+}
 inline std::vector<Fix> either_stage() {
-  return {stage_fix("if old code works after this statement, run it early", Stage::kPreDeploy),
-          stage_fix("if new code works before this statement, run it late", Stage::kPostDeploy)};
+  return {
+      stage_fix("if old code works after this statement, run the statement before the deployment", Stage::kPreDeploy),
+      stage_fix("if new code works before this statement, run the statement once old code has stopped",
+                Stage::kPostDeploy)};
 }
 
 }  // namespace syzygy::migration

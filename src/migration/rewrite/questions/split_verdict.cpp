@@ -55,8 +55,9 @@ std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSourc
                                     const std::string& flag) {
   std::optional<Fix> change = objection.alternative;
   if (!answer && objection.rule == kLateUnique.id && source.is_movable_key)
-    change = split_fix("and old code writes no duplicates", flag + "pre_deploy");
-  if (!answer && objection.rule == kRejectingTrigger.id) change = split_fix("", flag + "post_deploy");
+    change = split_fix("and old code writes no duplicates, add the key before the deployment", flag + "pre_deploy");
+  if (!answer && objection.rule == kRejectingTrigger.id)
+    change = split_fix("create the trigger once old code has stopped", flag + "post_deploy");
   std::vector<Fix> fixes;
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   if (change) fixes.push_back(with_condition(ruling.if_no, *change));
@@ -98,8 +99,8 @@ Objection about_original(Objection objection, const Migration& original, const S
     }
     return objection;
   }
-  objection.fixes = {ignore_fix(objection, "if no running code is affected")};
-  if (objection.alternative) objection.fixes.insert(objection.fixes.begin(), *objection.alternative);
+  objection.fixes = {objection.alternative.value_or(explain_fix(objection))};
+  if (auto ignore = way_to_overrule(objection)) objection.fixes.push_back(std::move(*ignore));
   if (objection.split_has_recipe) objection.notes.emplace_back("Split has no recipe for this form.");
   return objection;
 }
@@ -126,7 +127,8 @@ std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<M
   const VerdictOptions judged{.dialect = options.dialect,
                               .stages = options.stages,
                               .severities = project.severities,
-                              .released_with = project.released_with};
+                              .released_with = project.released_with,
+                              .checkpoints = project.checkpoints};
   std::vector<Diagnostic> losses;
   for (const Objection& objection : judge_release(directory, pending, judged).objections) {
     if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(diagnostic_of(objection));
@@ -138,11 +140,13 @@ void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, con
                           const SplitOptions& options, const ProjectVerdict& project) {
   if (std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) == 0) return;
   if (!original.up.stage) {
-    MarkerAdvice markers =
-        markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
-                    {.dialect = options.dialect, .stages = options.stages, .severities = project.severities});
+    MarkerAdvice markers = markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
+                                       {.dialect = options.dialect,
+                                        .stages = options.stages,
+                                        .severities = project.severities,
+                                        .checkpoints = project.checkpoints});
     state_late_effects(options.dialect, original.up, markers.fixes);
-    for (Fix& fix : markers.fixes) diagnostic.fixes.push_back(with_condition("unsplit", std::move(fix)));
+    diagnostic.fixes.insert(diagnostic.fixes.end(), markers.fixes.begin(), markers.fixes.end());
     diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
   }
   if (diagnostic.fixes.empty()) diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
@@ -162,7 +166,8 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .list_answered = !original.up.stage.has_value(),
                               .blocking = !options.organize,
                               .severities = project.severities,
-                              .released_with = project.released_with};
+                              .released_with = project.released_with,
+                              .checkpoints = project.checkpoints};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
   std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });
   const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);

@@ -79,9 +79,10 @@ Replacement add_empty_column(const Context& context, const Action& action) {
 
 Replacement add_column_filled_row_by_row(const Context& context, const Action& action, const InitialValue& value) {
   if (constraint_kind(action) == ConstraintKind::kPrimaryKey) {
-    return context.refuse("adds " + described(action) + " as the primary key of a table in use",
-                          {edit_fix("add it as UNIQUE NOT NULL with its default; then run ADD PRIMARY KEY USING INDEX "
-                                    "in a separate migration")});
+    return context.refuse(
+        "adds " + described(action) + " as the primary key of a table in use",
+        {edit_fix("add the column as UNIQUE NOT NULL with its default; then run ADD PRIMARY KEY USING INDEX "
+                  "in a separate migration")});
   }
   ColumnChange change;
   change.drop_not_null = change.drop_default = change.drop_constraints = change.drop_if_not_exists = true;
@@ -113,10 +114,11 @@ Replacement add_column_with_value(const Context& context, const Action& action, 
   if (value.kind == DefaultKind::kVolatile || value.kind == DefaultKind::kFunction)
     return add_column_filled_row_by_row(context, action, value);
   if (is_unique_column(action)) {
-    return context.refuse("adds " + described(action) + " as unique with the same default (" + value.expression +
-                              ") for all rows, which fails on the second row",
-                          {model_fix("use a default that differs for each row, such as a random UUID"),
-                           model_fix("add a nullable column without a default, and fill it from the application")});
+    return context.refuse(
+        "adds " + described(action) + " as unique with the same default (" + value.expression +
+            ") for all rows, which fails on the second row",
+        {model_fix("use a default that differs for each row, such as a random UUID"),
+         model_fix("add a nullable column without a default, and fill the column from the application")});
   }
   const bool constrained = constraint_kind(action) != ConstraintKind::kNone;
   if (!constrained && !loses_default(context, action, value)) return std::nullopt;
@@ -138,7 +140,7 @@ Result<InitialValue> bridging_value(const Context& context, const Action& action
     return ask_for_default(
         context, action,
         "adds " + described(action) + " as NOT NULL without a default, but old code inserts rows without it",
-        "Which value do those rows get, and the rows that exist?");
+        "Which value should " + action.part + " have in the existing rows, and in the rows that old code inserts?");
   }
   SYZYGY_TRY(check_given_default(context, action, *given));
   const auto probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ADD COLUMN c int DEFAULT " + *given)
@@ -168,7 +170,8 @@ Replacement new_column_pieces(const Context& context, const Action& action) {
     return context.refuse(
         "adds " + described(action) +
             " with a key, which cannot be added NOT VALID or CONCURRENTLY to a partitioned table",
-        {edit_fix("add the column without the key, add the key to each partition, then add it to the parent table")});
+        {edit_fix(
+            "add the column without the key, add the key to each partition, then add the key to the parent table")});
   }
   if (bridging) {
     const InitialValue value = SYZYGY_TRY(bridging_value(context, action));

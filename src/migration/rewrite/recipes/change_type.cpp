@@ -36,7 +36,7 @@ bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
 Fix new_column_fix(const Context& context, const Action& action) {
   const std::string column = sql_name(action.part);
   return model_fix(
-      "use a new name",
+      "use a new name, so that each release has its own column; replace the statement with",
       fmt::format("ALTER TABLE {0} ADD COLUMN {1} {2}; UPDATE {0} SET {1} = {3}; ALTER TABLE {0} DROP COLUMN {4};",
                   context.table_of(action), sql_name(made_name({action.part, "new"})),
                   type_of(context.statement, action.position).value_or(ColumnType{}).name,
@@ -62,7 +62,8 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
         changes + ", and computes other values with USING",
         "Does new code read and write the converted values in " + action.part + " from the start?",
         {with_condition("if new code uses the converted values", new_column_fix(context, action)),
-         stage_fix("if new code keeps to the old type and values until the post-deploy stage", Stage::kPostDeploy)});
+         stage_fix("if new code keeps to the old type and values until the post-deploy stage, convert every row then",
+                   Stage::kPostDeploy)});
   }
   std::vector<Fix> fixes{
       stage_fix("if new code works with the old type, convert after the deployment", Stage::kPostDeploy)};
@@ -70,7 +71,8 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
     fixes.push_back(stage_fix("if old code works with the new type, convert before the deployment", Stage::kPreDeploy));
   fixes.push_back(with_condition("if each release needs its own type", new_column_fix(context, action)));
   if (from.empty()) fixes.push_back(database_fix());
-  return context.ask(changes, "Does new code work with the old type?", std::move(fixes));
+  return context.ask(changes, "Which type can " + action.part + " have while old and new code both use the column?",
+                     std::move(fixes));
 }
 
 // Joins the question about unique keys to that about the stage, since --stage answers both.
@@ -84,7 +86,12 @@ Result<void> ask_about_swap(const Context& context, const Action& action, const 
     return std::unexpected(error_with(stage.error().reason, both));
   }
   return context.ask("changes the type of " + described(action) + ", which is part of a unique key. " + race,
-                     "Does the application avoid that, or retry?", {stage_fix("if so", *stage)});
+                     "Can the application accept a rare unique violation from INSERT ... ON CONFLICT on " +
+                         describe(action.object) + "?",
+                     {stage_fix("if the application never inserts one key twice at the same moment, or retries, "
+                                "convert the column while the application runs",
+                                *stage),
+                      with_condition("if no such insert may fail", maintenance_fix())});
 }
 
 // Whether the rows may not convert before the deployment: an earlier statement is yet to change them, or old code is
@@ -109,8 +116,9 @@ Result<void> check_column_users(const Context& context, const Action& action, co
   if (!users.empty()) {
     const ObjectKind kind = users.front().object.kind;
     if (kind == ObjectKind::kView)
-      return refuse_for(users.front(),
-                        {edit_fix("in this migration, drop the view above this statement, and create it again below")});
+      return refuse_for(
+          users.front(),
+          {edit_fix("in this migration, drop the view above this statement, and create the view again below")});
     return refuse_for(users.front(),
                       kind == ObjectKind::kPolicy ? std::vector{maintenance_fix()} : fixes_for_dependent());
   }

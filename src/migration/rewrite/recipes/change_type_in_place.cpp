@@ -55,7 +55,8 @@ Replacement change_type_around_checks(const Context& context, const Action& acti
       return context.refuse(
           "changes the type of " + described(action) + ", which makes PostgreSQL recheck " + check->name +
               " for every row while blocking reads and writes, and no earlier migration defines that constraint",
-          {edit_fix("drop it, change the type, and add it again NOT VALID; then run VALIDATE CONSTRAINT in a separate "
+          {edit_fix("drop the constraint, change the type, and add the constraint again NOT VALID; then run VALIDATE "
+                    "CONSTRAINT in a separate "
                     "migration")});
     }
     pieces.push_back(auxiliary_piece(stage, 0, table + " DROP CONSTRAINT " + name,

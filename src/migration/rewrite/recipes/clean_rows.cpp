@@ -105,14 +105,18 @@ std::string dropped_input_of(const Context& context, const Action& change) {
   return {};
 }
 
-constexpr const char* kReadsUnclean = "Can new code read the rows before they are cleaned?";
-constexpr const char* kCleanLate = "if new code can read such rows, clean them late";
+constexpr const char* kCleanLate =
+    "if new code can read rows that violate the constraint, clean them once old code has stopped";
+
+std::string question_about_unclean_rows(const Action& action) {
+  return "Can new code read the rows of " + describe(action.object) + " that this statement has not cleaned yet?";
+}
 
 // `obstacle` says why it cannot run before the deployment.
 std::unexpected<Error> ask_about_cleanup(const Context& context, const Action& action, const std::string& obstacle) {
   return context.ask(
       "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment, and " + obstacle,
-      kReadsUnclean,
+      question_about_unclean_rows(action),
       {stage_fix(kCleanLate, Stage::kPostDeploy),
        edit_fix("if new code needs clean rows, clean them in an earlier release")});
 }
@@ -156,7 +160,8 @@ Replacement clean_early(const Context& context, const Action& action, const std:
   const std::string value = new_enum_value_in(context.statement, context.migration);
   if (!context.unclear && (!only_nulls || !value.empty())) {
     return context.ask(
-        "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment", kReadsUnclean,
+        "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment",
+        question_about_unclean_rows(action),
         {stage_fix(kCleanLate, Stage::kPostDeploy),
          stage_fix(
              fmt::format("if new code needs clean rows, and old code tolerates {}, clean before the deployment {}",

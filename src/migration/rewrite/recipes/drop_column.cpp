@@ -81,11 +81,12 @@ bool is_copied_back(const Context& context, const Action& action) {
 Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column) {
   const OrmFacts facts = facts_of(context.options.orm);
   if (facts.rejects_null_in(column.type)) {
-    return ask_for_default(context, action,
-                           fmt::format("drops {}, which old {} code requires in the rows that new code inserts",
-                                       described(action), facts.name),
-                           "Which value do those rows get?",
-                           {default_fix("if old code never uses them", action, "NULL")});
+    return ask_for_default(
+        context, action,
+        fmt::format("drops {}, which old {} code requires in the rows that new code inserts", described(action),
+                    facts.name),
+        "Which value should old code find in " + action.part + " in the rows that new code inserts?",
+        {default_fix("if old code never loads a row that new code has inserted, store NULL", action, "NULL")});
   }
   context.note("old code may read NULL from " + described(action) +
                " in the rows that new code inserts. If old code needs a value there, split again with " +

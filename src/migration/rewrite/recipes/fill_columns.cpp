@@ -89,24 +89,33 @@ Pieces before_and_after(const Context& context, const Action& action, const std:
 std::unexpected<Error> ask_about_fill(const Context& context, const std::string& fills, bool constant, bool repeatable,
                                       bool repeats) {
   if (constant) {
-    std::vector fixes{stage_fix("if only the rows that exist before the deployment need the value", Stage::kPreDeploy)};
+    std::vector fixes{
+        stage_fix("if only the rows that exist before the deployment need the value, fill those rows now, and leave "
+                  "later rows unfilled",
+                  Stage::kPreDeploy)};
     if (repeatable)
-      fixes.push_back(stage_fix("if every row that is NULL afterwards needs the value", Stage::kPostDeploy));
+      fixes.push_back(
+          stage_fix("if every row that is NULL afterwards needs the value, fill the NULLs once old code has stopped",
+                    Stage::kPostDeploy));
     return context.ask(fills + ", but during the deployment either release may insert a row without it",
-                       "Which rows get the value?", std::move(fixes));
+                       "Should the rows that are inserted during the deployment get this value too?", std::move(fixes));
   }
   std::vector fixes{
-      edit_fix("read only the row's existing columns"),
+      edit_fix("if the value must stay current while old code writes, rewrite the UPDATE to read only the row's "
+               "existing columns, so that a trigger can compute the value"),
       stage_fix(
           std::string(
-              repeats
-                  ? "fill early, and NULLs again afterwards, which also overwrites the NULLs that new code has written"
-                  : "fill early only") +
-              " (later changes to its inputs are not copied)",
+              "if new code needs the values from the start, and they may miss later changes of their inputs, fill ") +
+              (repeats ? "before the deployment, and fill NULLs again afterwards, which also overwrites the NULLs that "
+                         "new code has written"
+                       : "only once, before the deployment"),
           Stage::kPreDeploy)};
   if (repeatable)
-    fixes.push_back(stage_fix("if new code works with the unfilled column, fill its NULLs late", Stage::kPostDeploy));
-  return context.ask(fills + " with an UPDATE that split cannot keep current", "", std::move(fixes));
+    fixes.push_back(stage_fix("if new code works with the unfilled column, fill its NULLs once old code has stopped",
+                              Stage::kPostDeploy));
+  return context.ask(fills + " with an UPDATE that split cannot keep current",
+                     "When does new code need the values, and may they miss what old code writes afterwards?",
+                     std::move(fixes));
 }
 
 // Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
@@ -128,9 +137,11 @@ Replacement fill_as_staged(const Context& context, const Action& action, const s
   }
   if (before && repeats) return before_and_after(context, action, sql, *repeatable);
   if (!before && !repeatable) {
-    return context.refuse(fills + " and would overwrite what new code writes there if it ran after the deployment",
-                          {edit_fix("add the column without a default, and fill it with one UPDATE"),
-                           stage_fix("fill early (later changes to its inputs are not copied)", Stage::kPreDeploy)});
+    return context.refuse(
+        fills + " and would overwrite what new code writes there if it ran after the deployment",
+        {edit_fix("add the column without a default, and fill the column with one UPDATE"),
+         stage_fix("if the values may miss later changes of their inputs, fill only once, before the deployment",
+                   Stage::kPreDeploy)});
   }
   for (const std::string& column : columns_of(action))
     context.memory.filled[apart_key(action.object, column)] = *context.unclear;
@@ -156,7 +167,11 @@ Replacement fill_once(const Context& context, const Action& action, const Classi
     return context.ask(
         "fills column " + update.assigned.front() + " of " + describe(action.object) +
             " as part of a larger statement, so rows that old code writes later would stay unfilled",
-        "", {edit_fix("write the UPDATE as a statement of its own"), stage_fix("accept that", Stage::kPreDeploy)});
+        "May " + update.assigned.front() + " stay unfilled in the rows that old code writes after this statement?",
+        {edit_fix("if old code's rows need the value too, write the UPDATE as a statement of its own, which split can "
+                  "keep current"),
+         stage_fix("if old code's later rows may stay unfilled, run the statement once, before the deployment",
+                   Stage::kPreDeploy)});
   }
   const std::optional<std::string> repeatable = only_where_null(sql, update.assigned);
   const bool restricted = repeatable == sql;

@@ -40,12 +40,13 @@ Result<void> ask_about_childless_rows(const Context& context, const TableMove& m
   return context.ask(
       "copies every row of " + describe(move.parent) + ", but " + childless,
       "Does new code work with a row of " + move.parent.name + " that has no row in " + move.child.name + "?",
-      {edit_fix("if new code expects that row, its UPDATE would change nothing and the write would be lost; first make "
+      {edit_fix("if new code expects the row to exist, its UPDATE would change nothing and the write would be lost; "
+                "first make "
                 "new code read " +
                 move.child.name + " with a LEFT JOIN, and write with INSERT ... ON CONFLICT DO UPDATE"),
-       stage_fix(
-           "if new code reads a missing row as empty, and inserts the row when it writes, let triggers copy the values",
-           Stage::kPreDeploy)});
+       stage_fix("if new code reads a missing row as empty, and inserts the missing row on a write, let triggers copy "
+                 "the values",
+                 Stage::kPreDeploy)});
 }
 
 Replacement move_to_table(const Context& context, const Action& copy, const ClassifiedAction&) {

@@ -77,8 +77,7 @@ std::string conflict_with_constant_default(const std::string& column) {
 // Released versions never did, and their steps stay as they are.
 bool compares_with_default(const Context& context, const KnownColumn& known) {
   const bool is_domain = context.schema.stored_as(known.type) != known.type;
-  return (known.has_default || is_domain) &&
-         !context.options.existing_steps.contains(conflict_without_default(known.name));
+  return (known.has_default || is_domain) && !context.options.has_written(conflict_without_default(known.name));
 }
 
 // The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
@@ -218,11 +217,17 @@ bool renames_key(const Context& context, const Action& rename) {
 }
 
 std::unexpected<Error> ask_about_renamed_key(const Context& context, const Action& rename) {
-  std::vector<Fix> answers{stage_fix("if not", Stage::kPostDeploy)};
+  std::vector<Fix> answers{stage_fix(
+      "if new code never uses ON CONFLICT on the new name, leave the key on the old name until old code has stopped",
+      Stage::kPostDeploy)};
   if (std::ranges::any_of(indexes_for_new_name(context, rename), &Dependent::is_unique))
-    answers.push_back(stage_fix(std::string("if so, although ") + kUpsertRace, Stage::kPreDeploy));
+    answers.push_back(stage_fix(std::string("if new code uses ON CONFLICT on the new name, give both names a unique "
+                                            "index; while both indexes exist, ") +
+                                    kUpsertRace,
+                                Stage::kPreDeploy));
   return ask_about_bridge(context, "renames " + described(rename) + ", which is part of a unique key",
-                          "Does new code use ON CONFLICT on it?", std::move(answers));
+                          "Does new code use INSERT ... ON CONFLICT on " + new_name_of(rename) + "?",
+                          std::move(answers));
 }
 
 Result<void> check_column_rename(const Context& context, const Action& action, const std::string& renames) {
@@ -255,7 +260,8 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   const std::string renames = "renames " + described(action);
   if (is_pre(classified)) {  // a column that this migration adds
     if (!context.memory.apart.contains(apart_key(action.object, action.part))) return std::nullopt;
-    return context.refuse(renames + ", which this migration adds", {edit_fix("add it as " + new_name_of(action))});
+    return context.refuse(renames + ", which this migration adds",
+                          {edit_fix("add the column as " + new_name_of(action))});
   }
   SYZYGY_TRY(check_rename_is_statement(context));
   SYZYGY_TRY(check_column_rename(context, action, renames));

@@ -10,6 +10,15 @@
 namespace syzygy::migration::recipes {
 namespace {
 
+std::vector<Fix> releases_for_view() {
+  return {stage_fix("if old code uses nothing that fails on a view, rename the table before the deployment, and give "
+                    "old code the view",
+                    Stage::kPreDeploy),
+          stage_fix("if new code uses nothing that fails on a view, give new code the view, and rename the table after "
+                    "the deployment",
+                    Stage::kPostDeploy)};
+}
+
 // A library that reads the catalog finds no index on a view.
 std::unexpected<Error> ask_about_cached_view(const Context& context, const Action& rename) {
   return ask_about_bridge(
@@ -19,17 +28,16 @@ std::unexpected<Error> ask_about_cached_view(const Context& context, const Actio
           describe(rename.object), new_name_of(rename), rename.object.name),
       "On a view, Active Record cannot use unique_by, or load records with group(:id). TRUNCATE, COPY, MERGE, xmin and "
       "ON CONFLICT ON CONSTRAINT can fail too. Which release uses none of these on this table?",
-      {stage_fix("if old code uses none, give old code the view", Stage::kPreDeploy),
-       stage_fix("if new code uses none, give new code the view", Stage::kPostDeploy)});
+      releases_for_view());
 }
 
 std::unexpected<Error> ask_about_view(const Context& context, const Action& rename) {
   if (facts_of(context.options.orm).reads_catalog) return ask_about_cached_view(context, rename);
   return ask_about_bridge(
       context, "renames " + describe(rename.object) + " to " + new_name_of(rename) + ", so one release must use a view",
-      "Which release uses none of: GROUP BY the primary key while selecting other columns, ON "
-      "CONFLICT ON CONSTRAINT, xmin, MERGE before PostgreSQL 17, TRUNCATE, COPY?",
-      {stage_fix("old", Stage::kPreDeploy), stage_fix("new", Stage::kPostDeploy)});
+      "These fail on a view: GROUP BY the primary key while selecting other columns, ON CONFLICT ON CONSTRAINT, xmin, "
+      "MERGE before PostgreSQL 17, TRUNCATE and COPY. Which release uses none of these on this table?",
+      releases_for_view());
 }
 
 // Inside a string literal that format() reads.
@@ -89,8 +97,8 @@ std::string same_defaults(const std::string& view, const std::string& table) {
 // Rails renames a table's sequence with ALTER TABLE, and looks its name up. Released versions gave it a view.
 bool renames_looked_up_sequence(const Context& context, const Action& rename) {
   const auto has_view = [&](const std::string& name) {
-    return context.options.existing_steps.contains(
-        "DROP VIEW " + context.name_of_table({ObjectKind::kView, rename.object.schema, name}));
+    return context.options.has_written("DROP VIEW " +
+                                       context.name_of_table({ObjectKind::kView, rename.object.schema, name}));
   };
   return facts_of(context.options.orm).reads_catalog &&
          context.schema.kind_of(rename.object) == ObjectKind::kSequence && rename.object.name.ends_with("_seq") &&

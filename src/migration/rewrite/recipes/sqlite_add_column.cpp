@@ -22,7 +22,8 @@ Replacement add_column_in_sqlite(const Context& context, const Action& action, c
           context, action,
           "adds " + described(action) +
               " as NOT NULL without a default, which SQLite rejects, and old code inserts rows without it",
-          "Which constant do those rows get, and the rows that exist?");
+          "Which constant should " + action.part +
+              " have in the existing rows, and in the rows that old code inserts?");
     }
     expression = *given;
   } else if (added.fills_itself && !added.generated) {
@@ -31,13 +32,14 @@ Replacement add_column_in_sqlite(const Context& context, const Action& action, c
     return std::nullopt;
   }
   if (!is_sqlite_literal(expression)) {
-    return context.refuse("adds " + described(action) + " with the default " + ascii_excerpt(expression) +
-                              ", but SQLite accepts only a constant default when adding a column to a non-empty table",
-                          {edit_fix("add it without a default and without NOT NULL, then",
-                                    "UPDATE " + table + " SET " + column + " = " + ascii_excerpt(expression) +
-                                        " WHERE " + column + " IS NULL;"),
-                           edit_fix("if rows that old code inserts need the default too, rebuild the table with it in "
-                                    "a pre_deploy migration")});
+    return context.refuse(
+        "adds " + described(action) + " with the default " + ascii_excerpt(expression) +
+            ", but SQLite accepts only a constant default when adding a column to a non-empty table",
+        {edit_fix("add the column without a default and without NOT NULL, then", "UPDATE " + table + " SET " + column +
+                                                                                     " = " + ascii_excerpt(expression) +
+                                                                                     " WHERE " + column + " IS NULL;"),
+         edit_fix("if rows that old code inserts need the default too, rebuild the table with the default in "
+                  "a pre_deploy migration")});
   }
   if (bridging || (context.options.drop_defaults && added.not_null)) {
     context.note("the default " + expression + " of " + described(action) +

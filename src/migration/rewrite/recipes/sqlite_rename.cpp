@@ -11,7 +11,7 @@ Replacement rename_in_sqlite(const Context& context, const Action& action, const
   if (action.part.empty()) {
     return context.refuse(
         "renames " + describe(action.object) + " to " + new_name_of(action) + why,
-        {keep_name_fix(), edit_fix("create the new table, forward old code's writes to it with triggers, copy the "
+        {keep_name_fix(), edit_fix("create the new table, forward old code's writes there with triggers, copy the "
                                    "rows, and drop the old table in a later release")});
   }
   return context.refuse("renames " + described(action) + " to " + new_name_of(action) + why,

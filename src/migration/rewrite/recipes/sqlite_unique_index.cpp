@@ -7,9 +7,12 @@ namespace {
 Replacement create_index_in_sqlite(const Context& context, const Action& action, const ClassifiedAction&) {
   if (action.of_rebuild || constraint_kind(action) != ConstraintKind::kUnique) return std::nullopt;
   if (!context.unclear) {
-    return context.ask("creates a unique index on " + describe(action.on), "When can it run?",
-                       {stage_fix("if old code never writes duplicates", Stage::kPreDeploy),
-                        stage_fix("if new code needs no ON CONFLICT on it", Stage::kPostDeploy)});
+    return context.ask(
+        "creates a unique index on " + describe(action.on),
+        "Should the index reject duplicates already while old code runs?",
+        {stage_fix("if old code never writes duplicates, create the index before the deployment", Stage::kPreDeploy),
+         stage_fix("if new code needs no ON CONFLICT on the key, create the index once old code has stopped",
+                   Stage::kPostDeploy)});
   }
   return Pieces{principal_piece(*context.unclear)};
 }

@@ -24,8 +24,8 @@ std::unexpected<Error> refuse_during_bridge(const SplitDraft& draft, const Piece
                       "this statement would change the triggers or policies of " + describe(bridge.subject().object) +
                           " while triggers keep its column " + bridge.bridged.back() + " current (" +
                           draft.line(bridge.statement) + "), so they could meet an outdated value",
-                      {edit_fix("move it to an earlier migration if it works without that change to the column, and "
-                                "otherwise to a later release"),
+                      {edit_fix("if the statement works without that change to the column, move the statement to an "
+                                "earlier migration, and otherwise to a later release"),
                        unsplit_fix()});
 }
 

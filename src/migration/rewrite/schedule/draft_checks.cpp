@@ -92,7 +92,7 @@ Result<void> check_drops(const SplitDraft& draft) {
             piece.statement, "SPLIT_ORDER",
             "this statement can fail on existing rows, but may depend on " + draft.line(in_earlier_file->statement) +
                 ", after which the previous release cannot run again",
-            {edit_fix("move it above that statement, with the names that exist there, or to a later migration")});
+            {edit_fix("move this statement above that one, with the names that exist there, or to a later migration")});
       }
       const bool is_scratch = piece.neutral() || !piece.drops.empty();
       if (removal == nullptr && !is_scratch && std::ranges::any_of(piece.analysis.actions, removes)) removal = &piece;
@@ -181,7 +181,7 @@ Result<void> check_session_state(const SplitDraft& draft, std::size_t index, con
   const auto* const select = action.as<op::Select>();
   if (action.is<op::Savepoint>() && draft.files.size() > 1) {
     return draft.refuse(statement, "SPLIT_REFUSED", "a savepoint cannot span migrations",
-                        {edit_fix("remove it, together with the statements that are rolled back to it")});
+                        {edit_fix("remove the savepoint, together with the statements that are rolled back")});
   }
   if (draft.pieces[index].setting() && select != nullptr && select->moves_sequence && draft.files.size() > 1) {
     return draft.refuse(
@@ -274,15 +274,15 @@ Result<void> check_order(const SplitDraft& draft) {
       if (earlier.statement == later.statement) {
         return draft.refuse(earlier.statement, "SPLIT_ORDER",
                             "this statement has a pre_deploy subcommand that may depend on a post_deploy one: " + why,
-                            {edit_fix("move the pre_deploy subcommand to an earlier migration if it does not, or to a "
-                                      "later release if it does")});
+                            {edit_fix("move the pre_deploy subcommand to an earlier migration, or to a later release "
+                                      "if that subcommand needs the other one")});
       }
-      auto refusal =
-          draft.refuse(earlier.statement, "SPLIT_ORDER",
-                       "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
-                           ", which is pre_deploy, and that may be unsafe: " + why,
-                       {edit_fix("if that line does not depend on this one, move it to a separate, earlier migration"),
-                        unsplit_fix()});
+      auto refusal = draft.refuse(
+          earlier.statement, "SPLIT_ORDER",
+          "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
+              ", which is pre_deploy, and that may be unsafe: " + why,
+          {edit_fix("if that line does not depend on this one, move that line to a separate, earlier migration"),
+           unsplit_fix()});
       refusal.error().metadata["other_line"] = std::to_string(draft.up.statements[later.statement].place.line);
       return refusal;
     }
@@ -301,7 +301,8 @@ Result<void> check_cleanups(const SplitDraft& draft) {
       if (problem.empty()) continue;
       return draft.refuse(i, "SPLIT_STAGE_NEEDED", "this statement " + problem,
                           {edit_fix(std::string(kNarrowCleanup)),
-                           stage_fix("if the statement may change those rows, and new code can read NULL until it runs",
+                           stage_fix("if the statement may change those rows, and new code can read NULL until then, "
+                                     "run the statement once old code has stopped",
                                      Stage::kPostDeploy)});
     }
   }

@@ -115,12 +115,11 @@ Result<void> check_openings(const SplitDraft& draft) {
                    file_of_statement(draft, opening.drop);
       };
       if (std::ranges::any_of(draft.pieces, is_early)) {
-        return draft.refuse(
-            i, "SPLIT_REFUSED",
-            "this statement could open the rows of " + describe(opening.action->table()) + " before " +
-                draft.line(opening.drop) + " drops it",
-            {edit_fix(
-                "remove what concerns that table, or write it as a statement of its own, directly above the drop")});
+        return draft.refuse(i, "SPLIT_REFUSED",
+                            "this statement could open the rows of " + describe(opening.action->table()) + " before " +
+                                draft.line(opening.drop) + " drops it",
+                            {edit_fix("remove what concerns that table, or write that part as a statement of its own, "
+                                      "directly above the drop")});
       }
       SYZYGY_TRY(check_readers(draft, i, opening));
     }

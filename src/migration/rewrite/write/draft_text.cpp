@@ -218,11 +218,12 @@ Result<void> write_down(SplitDraft& draft) {
   for (std::size_t i = down.first; i < down.last; ++i) {
     const auto file = file_undone_by(draft, down.analyses[i]);
     if (!file) {
-      return refusal_at(draft.options.dialect, draft.migration.down->path, down.statements[i],
-                        {.reason = "SPLIT_DOWN",
-                         .problem = "cannot determine which split file this down statement reverts, because no up "
-                                    "statement uses the same object",
-                         .fixes = {edit_fix("remove the down migration, and add it to the split files afterwards")}});
+      return refusal_at(
+          draft.options.dialect, draft.migration.down->path, down.statements[i],
+          {.reason = "SPLIT_DOWN",
+           .problem = "cannot determine which split file this down statement reverts, because no up "
+                      "statement uses the same object",
+           .fixes = {edit_fix("remove the down migration, and add its statements to the split files afterwards")}});
     }
     texts[*file] += ended(down.chunks.statements[i].text());
     if (down.analyses[i].in_transaction == InTransaction::kRefused) draft.files[*file].part.down_no_transaction = true;

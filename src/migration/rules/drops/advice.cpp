@@ -22,7 +22,8 @@ constexpr const char* kCopyBothWays = "copy every row, and let triggers copy in 
 // Without the row locks, the copy can bring back a value that is removed while it runs.
 constexpr const char* kCopyLockedRows =
     "let triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
-constexpr const char* kAlterInstead = "keep the table, and change it with ALTER TABLE";
+constexpr const char* kCopyBack = "give the expression with which a trigger computes the old column from the new one";
+constexpr const char* kAlterInstead = "keep the table, and make the change with ALTER TABLE";
 
 // Empty if the type stays. A cast to a text type is left to the server, because an explicit one truncates.
 std::string retype_sql(const DroppedColumn& dropped, const Holder& successor) {
@@ -54,13 +55,13 @@ class Wording {
 
   void write(DropQuestion& question) const {
     question.answer = &kDroppedData;
-    question.question = kDroppedData.ruling.question;
+    if (doubt_.kind != Doubt::Kind::kUnknownObject) question.question = question_about(kDroppedData.ruling, removed());
     switch (doubt_.kind) {
       case Doubt::Kind::kCopied:
         return write_copy(question);
       case Doubt::Kind::kPartlyCopied:
         question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
-        question.question = "May the other values be discarded?";
+        question.question = "May the values of " + removed() + " be lost in the rows that are not copied?";
         question.instead = edit_fix("copy every row: the condition may name only the copy's inputs and its target");
         question.is_specific = true;
         return;
@@ -68,8 +69,8 @@ class Wording {
         question.answer = &kCopyLosesWrites;
         question.problem = act() + ". " + there() + " copied it to " + other() +
                            " before an earlier deployment, and missed what old code wrote afterwards";
-        question.question = "Is the copy complete nevertheless?";
-        question.instead = edit_fix("correct the rows that differ, and drop it in a later release");
+        question.question = "Does " + other() + " now have every value that was written to " + removed() + "?";
+        question.instead = edit_fix("correct the rows that differ, and drop the source in a later release");
         return;
       case Doubt::Kind::kCopyEnded:
         return write_ended_copy(question);
@@ -90,20 +91,21 @@ class Wording {
         return;
       case Doubt::Kind::kUnknownObject:
         question.problem = "may drop tables or columns that it does not name";
-        question.question = "May their values be discarded?";
-        question.instead = edit_fix("drop each of them with a statement of its own");
+        question.question = "May the values of every table and column that this statement drops be lost?";
+        question.instead = edit_fix("drop each table or column by name, so that check can follow its values");
         return;
     }
   }
 
  private:
   [[nodiscard]] const Holder& holder(HolderId id) const { return trace_.holders[id]; }
+  [[nodiscard]] std::string removed() const { return trace_.described(drop_.holder); }
   [[nodiscard]] std::string other() const { return trace_.described(doubt_.other); }
   [[nodiscard]] std::string act() const {
     const char* verb = drop_.kind == Removal::Kind::kDelete      ? "deletes rows of "
                        : drop_.kind == Removal::Kind::kOverwrite ? "overwrites "
                                                                  : "drops ";
-    return verb + trace_.described(drop_.holder);
+    return verb + removed();
   }
   // The author cannot edit a steps file.
   [[nodiscard]] std::string there() const {
@@ -113,12 +115,11 @@ class Wording {
   }
 
   void write_ended_copy(DropQuestion& question) const {
-    const std::string source = trace_.described(drop_.holder);
     question.answer = &kCopyLosesWrites;
     question.problem = act() + ". " + there() + " copied it to " + other() +
                        ", but the triggers that kept that copy current ended with an earlier release. What code has "
                        "written only to the source since then is lost";
-    question.question = "Since that release, has all code written " + other() + " whenever it wrote " + source + "?";
+    question.question = "Since that release, has all code written " + other() + " whenever it wrote " + removed() + "?";
     question.instead = edit_fix(
         "first deploy code that writes both places, then correct the rows that differ, and drop the source in a later "
         "release");
@@ -192,7 +193,8 @@ class Wording {
     question.answer = &kCopyLosesWrites;
     question.problem = act() + ", which " + there() + " reads to write " + other() +
                        ". No triggers keep both current, so a write during the rollout can be lost";
-    question.question = "Is it certain that nothing writes either of them until then?";
+    question.question =
+        "Is it certain that no code writes " + removed() + " or " + other() + " until this release has finished?";
     const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
     question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);
     question.archive = way_to_archive();
@@ -221,9 +223,11 @@ class Wording {
       question.fill = run.migration;
       question.split_has_recipe = run.migration == question.migration;
       if (run.migration != question.migration)
-        question.instead = {Fix::Kind::kCommand, "", "syzygy split " + for_shell(run.script->path)};
+        question.instead = {Fix::Kind::kCommand, "let split keep the copy current",
+                            "syzygy split " + for_shell(run.script->path)};
     } else {
-      question.instead = edit_fix("add and fill the new column in one migration, and run syzygy split on it");
+      question.instead =
+          edit_fix("add and fill the new column in one migration, and run syzygy split on that migration");
     }
   }
 
@@ -232,12 +236,12 @@ class Wording {
     question.problem =
         act() + ", from which a trigger computes " + other() +
         ". Nothing copies back, so old code reads outdated values, and a write that sets one again is lost";
-    question.question = kMayLoseWrites;
+    question.question = question_about(kOneWayCopy.ruling, removed());
     const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
     const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
-    question.instead = split_fix("copy back", flag);
+    question.instead = split_fix(kCopyBack, flag);
     if (fill.steps_file && fill.steps_file != migrations_[question.migration].steps_file)
-      question.instead = {Fix::Kind::kCommand, "copy back", fill.steps_file->split_command() + " " + flag};
+      question.instead = {Fix::Kind::kCommand, kCopyBack, fill.steps_file->split_command() + " " + flag};
     question.is_specific = true;
   }
 
@@ -251,8 +255,8 @@ class Wording {
       return edit_fix(replace, alter + "TO " + sql_name(added.name.name) + ";");
     }
     if (dropped.table != added.table) return edit_fix(kCopyBothWays);
-    if (added.column == dropped.column) return edit_fix("keep the column, and change it with ALTER TABLE");
-    return edit_fix("copy it with an UPDATE, or " + replace,
+    if (added.column == dropped.column) return edit_fix("keep the column, and make the change with ALTER TABLE");
+    return edit_fix("copy the values with an UPDATE, or " + replace,
                     alter + "COLUMN " + sql_name(dropped.column) + " TO " + sql_name(added.column) + ";");
   }
 

@@ -24,7 +24,7 @@ const Rule kAddNotNullColumn{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.split_flags = ""},
+    .ruling = {.split_flags = "", .fails_on_any_row = true},
     .sqlite = true,
     .triggers = "ADD COLUMN ... NOT NULL without a DEFAULT, identity or generated value, on a table in use.",
     .why =

@@ -56,9 +56,11 @@ const Rule kBroadCleanup{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "May it change what new code writes?",
+    .ruling = {.question = "May this UPDATE also change values that new code has written to {object}?",
                .instead = kNarrowCleanup,
-               .setting = AnsweringSetting::kData},
+               .setting = AnsweringSetting::kData,
+               .if_no = "to keep new code's values",
+               .if_yes = "if the UPDATE is right for new code's rows too, let the UPDATE change them"},
     .when = When::kAfterDeployment,
     .triggers =
         "An UPDATE or DELETE selects rows by a column that then becomes NOT NULL, but its WHERE does not require that "

@@ -30,7 +30,11 @@ const Rule kChangeType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does old code work with the new type?", .instead = kUseNewColumn, .changes_model = true},
+    .ruling = {.question = "Does old code work with the new type of {column}?",
+               .instead = kUseNewColumn,
+               .changes_model = true,
+               .if_no = "if old code needs the old type",
+               .if_yes = "if old code works with the new type, convert the column while old code still runs"},
     .when = When::kBeforeDeployment,
     .despite_stage = true,
     .triggers =

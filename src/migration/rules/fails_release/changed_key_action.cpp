@@ -48,9 +48,12 @@ const Rule kChangedKeyAction{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Do both releases work with either action?",
+    .ruling = {.question = "Do old and new code both work with the old and with the new ON DELETE and ON UPDATE action "
+                           "of this foreign key of {object}?",
                .instead = "first release code that handles the referring rows itself",
-               .needs_own_answer = true},
+               .needs_own_answer = true,
+               .if_no = "if either release relies on its own action",
+               .if_yes = "if neither release relies on the action, change the action for both releases at once"},
     .despite_stage = true,
     .triggers =
         "A foreign key with ON DELETE CASCADE, SET NULL or SET DEFAULT is dropped, its columns remain, and no key "

@@ -22,7 +22,11 @@ const Rule kDomainConstraint{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kOldCodeObeys, .instead = kMoveLater, .only_before_deployment = true},
+    .ruling = {.question = "Does every value that old code writes to a column of {object} satisfy the new constraint?",
+               .instead = kMoveLater,
+               .only_before_deployment = true,
+               .if_no = kIfOldCodeViolates,
+               .if_yes = kIfOldCodeObeys},
     .triggers = "ALTER DOMAIN ... ADD CONSTRAINT or SET NOT NULL.",
     .why =
         "PostgreSQL checks every column of the domain immediately, under a lock on its table. Afterwards it also "

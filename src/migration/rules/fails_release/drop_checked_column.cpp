@@ -78,7 +78,11 @@ const Rule kDropCheckedColumn{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code work while the constraint is still enforced?", .needs_own_answer = true},
+    .ruling = {.question = "Does the CHECK constraint accept the rows that new code inserts without {column}?",
+               .needs_own_answer = true,
+               .if_no = "if the constraint would reject new code's rows",
+               .if_yes =
+                   "if the constraint accepts new code's rows, enforce the constraint until the column is dropped"},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =

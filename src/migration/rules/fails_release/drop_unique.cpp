@@ -27,7 +27,11 @@ const Rule kDropUnique{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does old code work without it?", .instead = kMoveLater},
+    .ruling = {.question = "Does old code work once {object} no longer enforces this unique key?",
+               .instead = kMoveLater,
+               .if_no = "if old code uses ON CONFLICT on the key, or relies on unique values",
+               .if_yes = "if old code needs neither ON CONFLICT on the key nor unique values, drop the key while old "
+                         "code still runs"},
     .when = When::kBeforeDeployment,
     .triggers = "A unique index, UNIQUE constraint or primary key is dropped before the deployment.",
     .why =

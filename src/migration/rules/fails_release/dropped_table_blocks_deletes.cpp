@@ -63,7 +63,10 @@ const Rule kDroppedTableBlocksDeletes{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code work without deleting the rows that it refers to?", .needs_own_answer = true},
+    .ruling = {.question = "Is it certain that new code deletes no row that {object} still refers to?",
+               .needs_own_answer = true,
+               .if_no = "if new code may delete a referenced row",
+               .if_yes = "if new code deletes no referenced row, keep the foreign key until the table is dropped"},
     .when = When::kAfterDeployment,
     .triggers =
         "A table is dropped after the deployment, and until then has a foreign key without an ON DELETE action to a "

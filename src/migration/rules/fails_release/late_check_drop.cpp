@@ -41,9 +41,12 @@ const Rule kLateCheckDrop{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kNewCodeObeys,
-               .instead = "first replace it with a CHECK that accepts the values of both releases",
-               .needs_own_answer = true},
+    .ruling = {.question = "Does every row that new code writes to {object} satisfy the old CHECK constraint?",
+               .instead = "first replace the constraint with a CHECK that accepts the values of both releases",
+               .needs_own_answer = true,
+               .if_no = "if new code writes values that the old constraint rejects",
+               .if_yes =
+                   "if new code's rows satisfy the old constraint, enforce that constraint until after the deployment"},
     .when = When::kAfterDeployment,
     .triggers =
         "A CHECK is dropped after the deployment, usually to be replaced, and no other CHECK is known to be as strict.",

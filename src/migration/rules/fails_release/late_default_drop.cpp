@@ -27,10 +27,13 @@ const Rule kLateDefaultDrop{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code always write the column, or may its rows keep the default?",
+    .ruling = {.question = "May the rows that new code inserts without {column} get the old default instead of NULL?",
                .instead = "drop the default in a migration with -- syzygy:stage pre_deploy, which gives old code's "
                           "rows NULL",
-               .needs_own_answer = true},
+               .needs_own_answer = true,
+               .if_no = "if new code omits the column and expects NULL",
+               .if_yes = "if new code always writes the column, or its rows may get the old default, keep the default "
+                         "until after the deployment"},
     .when = When::kAfterDeployment,
     .triggers = "DROP DEFAULT after the deployment, on a column that is nullable in the end.",
     .why =

@@ -54,10 +54,12 @@ const Rule kLateForeignKeyDrop{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kNewCodeObeys,
-               .instead = "make sure that old code does not rely on its actions, and drop it in a migration with -- "
-                          "syzygy:stage pre_deploy",
-               .needs_own_answer = true},
+    .ruling = {.question = "Does new code work while {object} still has this foreign key?",
+               .instead = "make sure that old code does not rely on the key's actions, such as CASCADE, and drop the "
+                          "key in a migration with -- syzygy:stage pre_deploy",
+               .needs_own_answer = true,
+               .if_no = "if new code writes or deletes rows in a way that the key rejects",
+               .if_yes = "if new code never violates the key, enforce the key until after the deployment"},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =

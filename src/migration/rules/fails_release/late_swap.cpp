@@ -39,8 +39,12 @@ const Rule kLateSwap{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does everything that new code writes to the old column reach the new one?",
-               .instead = "let the new column keep its own name"},
+    .ruling = {.question = "Is every value that new code writes to the old column of {object} copied correctly to the "
+                           "column that takes its name?",
+               .instead = "let the new column keep its own name",
+               .if_no = "if new code's values could be lost or converted twice",
+               .if_yes = "if a trigger copies new code's values correctly, or new code writes none, swap the columns "
+                         "after the deployment"},
     .when = When::kAfterDeployment,
     .triggers =
         "After the deployment, a column is dropped and another one takes its name. This includes the last file of a "

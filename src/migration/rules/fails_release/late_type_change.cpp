@@ -44,11 +44,12 @@ const Rule kLateTypeChange{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code work with the old type?",
+    .ruling = {.question = "Does new code work with the old type of {column}?",
                .instead = kUseNewColumn,
                .changes_model = true,
                .if_no = "if new code needs the new type or its values",
-               .if_yes = "if new code writes the column as old code does"},
+               .if_yes =
+                   "if new code writes the column as old code does, keep the old type until after the deployment"},
     .when = When::kAfterDeployment,
     .triggers =
         "ALTER COLUMN ... TYPE after the deployment, unless it only narrows the type within its family, without "

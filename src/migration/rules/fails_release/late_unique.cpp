@@ -57,10 +57,13 @@ const Rule kLateUnique{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kNote,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does new code work without the key?",
-               .instead = "rule out duplicates from old code, and use -- syzygy:stage pre_deploy",
+    .ruling = {.question = "Does new code work while {object} does not have this unique key yet?",
+               .instead = "make sure that old code writes no duplicates, and add the key before the deployment, with "
+                          "-- syzygy:stage pre_deploy",
                .setting = AnsweringSetting::kNewConstraint,
-               .needs_own_answer = true},
+               .needs_own_answer = true,
+               .if_no = "if new code uses ON CONFLICT on the key, or relies on the key to reject duplicates",
+               .if_yes = "if new code works without the key, add the key after the deployment"},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =

@@ -53,9 +53,11 @@ const Rule kLateUniqueDrop{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kNewCodeObeys,
-               .instead = "drop it in an earlier release than the code that writes duplicates",
-               .needs_own_answer = true},
+    .ruling = {.question = "Does new code work while {object} still rejects duplicates of this key?",
+               .instead = "drop the key in an earlier release than the code that writes duplicates",
+               .needs_own_answer = true,
+               .if_no = "if new code writes duplicates",
+               .if_yes = "if new code writes no duplicates yet, enforce the key until after the deployment"},
     .when = When::kAfterDeployment,
     .triggers =
         "A unique index, UNIQUE constraint or primary key is dropped after the deployment, its columns remain, and no "

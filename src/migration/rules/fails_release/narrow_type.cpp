@@ -30,10 +30,12 @@ const Rule kNarrowType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does the new type hold everything that old code writes?",
+    .ruling = {.question = "Does the new type of {column} hold every value that old code writes?",
                .instead = kUseNewColumn,
                .only_before_deployment = true,
-               .changes_model = true},
+               .changes_model = true,
+               .if_no = "if old code may write a value that does not fit",
+               .if_yes = "if every value of old code fits, narrow the column while old code still runs"},
     .triggers =
         "ALTER COLUMN ... TYPE to a type that does not hold every value of the old one: shorter varchar, smaller "
         "integer, fewer digits, text to anything, or any USING.",

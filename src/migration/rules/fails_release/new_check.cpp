@@ -27,7 +27,10 @@ const Rule kNewCheck{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kOldCodeObeys, .instead = kMoveLater},
+    .ruling = {.question = "Does every row that old code writes to {object} satisfy the new constraint?",
+               .instead = kMoveLater,
+               .if_no = kIfOldCodeViolates,
+               .if_yes = kIfOldCodeObeys},
     .when = When::kBeforeDeployment,
     .sqlite = true,
     .triggers =

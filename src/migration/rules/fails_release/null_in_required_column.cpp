@@ -22,14 +22,16 @@ const Rule kNullInRequiredColumn{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kOff,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Will every row have a value in this column when new code starts, including the rows that "
-                           "old code writes?",
-               .instead = "first ship a release that always writes a value and fills the existing rows",
-               .setting = AnsweringSetting::kSeverity,
-               .only_check_stops = true,
-               .changes_model = true,
-               .if_no = "if a row can still have NULL",
-               .if_yes = "if no row can have NULL, or the new model accepts NULL"},
+    .ruling =
+        {.question =
+             "Will every row have a value in {column} when new code starts, including the rows that old code writes?",
+         .instead = "first ship a release that always writes a value and fills the existing rows",
+         .setting = AnsweringSetting::kSeverity,
+         .only_check_stops = true,
+         .changes_model = true,
+         .if_no = "if a row can still have NULL",
+         .if_yes =
+             "if no row can have NULL, or the new model accepts NULL, enforce NOT NULL only after the deployment"},
     .about_meaning = true,
     .when = When::kAfterDeployment,
     .despite_stage = true,

@@ -45,11 +45,16 @@ const Rule kPreparedResultType{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does the driver retry, or get reconnected?",
-               .instead = "use a new name",
+    .ruling = {.question = "Can the application recover when its prepared statements on {object} fail with \"cached "
+                           "plan must not change result type\"?",
+               .instead = "add a column under a new name, copy the values with an UPDATE, and drop the old column; "
+                          "give a function a new name likewise",
                .setting = AnsweringSetting::kSeverity,
                .only_check_stops = true,
-               .changes_model = true},
+               .changes_model = true,
+               .if_no = "to avoid every error",
+               .if_yes = "if the driver prepares nothing or retries, or you reconnect the application after the "
+                         "migration, accept that those statements fail until they are prepared again"},
     .about_meaning = true,
     .despite_stage = true,
     .triggers =

@@ -41,10 +41,13 @@ const Rule kRejectingTrigger{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kOldCodeObeys,
+    .ruling = {.question = "Does the new trigger accept every write of old code to {object}?",
                .instead = kMoveLater,
                .only_before_deployment = true,
-               .needs_own_answer = true},
+               .needs_own_answer = true,
+               .if_no = "if the trigger may reject a write of old code",
+               .if_yes =
+                   "if the trigger accepts all of old code's writes, create the trigger while old code still runs"},
     .when = When::kBeforeDeployment,
     .despite_stage = true,
     .triggers =

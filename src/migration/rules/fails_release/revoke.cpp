@@ -17,7 +17,10 @@ const Rule kRevoke{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does old code work without them?", .instead = kMoveLater},
+    .ruling = {.question = "Does old code work without the privileges on {object} that this statement revokes?",
+               .instead = kMoveLater,
+               .if_no = "if old code still needs the privileges",
+               .if_yes = "if old code does not use the privileges, revoke them while old code still runs"},
     .when = When::kBeforeDeployment,
     .triggers =
         "REVOKE before the deployment, on an object in use, unless its transaction grants the same privileges again. "

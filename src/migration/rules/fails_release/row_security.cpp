@@ -17,7 +17,10 @@ const Rule kRowSecurity{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Do the policies allow everything that old code does?", .instead = kMoveLater},
+    .ruling = {.question = "Do the policies of {object} allow everything that old code reads and writes?",
+               .instead = kMoveLater,
+               .if_no = "if the policies may hide or reject old code's rows",
+               .if_yes = "if the policies allow everything that old code does, enforce them while old code still runs"},
     .when = When::kBeforeDeployment,
     .triggers = "ENABLE or FORCE ROW LEVEL SECURITY, or a restrictive policy, before the deployment.",
     .why =

@@ -42,11 +42,15 @@ const Rule kStaleCopy{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kMayMissWrites,
+    .ruling = {.question =
+                   "May the copy in {object} lack what old code inserts, changes or deletes after this statement?",
                .instead =
                    "keep the copy current with a trigger, or copy the rows in a post_deploy migration, where the copy "
                    "also changes what new code has written, and can overwrite, duplicate or bring back rows",
-               .setting = AnsweringSetting::kData},
+               .setting = AnsweringSetting::kData,
+               .if_no = "if the copy needs old code's later writes",
+               .if_yes = "if old code no longer changes the source, or the copy may miss its writes, copy only once, "
+                         "before the deployment"},
     .also_ignored_as = {&kCopyLosesWrites},
     .tables = Tables::kAny,
     .when = When::kBeforeDeployment,

@@ -50,7 +50,14 @@ const Rule kStaleFill{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = kMayMissWrites, .split_flags = "", .setting = AnsweringSetting::kData},
+    .ruling =
+        {.question = "May the new column of {object} stay empty or outdated in the rows that old code writes after "
+                     "this UPDATE?",
+         .split_flags = "",
+         .setting = AnsweringSetting::kData,
+         .if_no = "if those rows need a current value too",
+         .if_yes =
+             "if the new column may miss old code's later writes, fill the column only once, before the deployment"},
     .also_ignored_as = {&kFillLosesWrites, &kCopyLosesWrites},
     .when = When::kBeforeDeployment,
     .triggers =

@@ -53,8 +53,10 @@ const Rule kViewLosesGrants{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Does the application work without them?",
-               .instead = "repeat the GRANT in the same transaction"},
+    .ruling = {.question = "Does the application work without the privileges that were granted on {object}?",
+               .instead = "repeat the GRANT in the same transaction",
+               .if_no = "if any role still needs those privileges",
+               .if_yes = "if no role needs those privileges, create the view without them"},
     .tables = Tables::kAny,
     .despite_stage = true,
     .triggers =

@@ -17,8 +17,10 @@
 #include "migration/rules/linter/enabled_rules.h"
 #include "migration/rules/linter/fingerprint.h"
 #include "migration/rules/linter/ignore.h"
+#include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/replay.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
@@ -58,12 +60,9 @@ LinePart line_around(std::string_view text, std::size_t offset, std::size_t leng
 // What is known before a migration. Stages always use the directory's schema, so they do not depend on the database.
 // The rules use a second schema if a database is given or the migrations are applied together, since what is new then
 // depends on their stages.
-struct Knowledge {
-  Schema directory;
+struct Knowledge : LintedHistory {
   std::optional<Schema> database;
   SqliteReplay* sqlite = nullptr;  // nullptr: PostgreSQL
-  KnownTriggers triggers;          // those of `directory`, one migration ahead
-  Drops drops;
   std::optional<drop_rule::LintForms> forms;
 
   void look_ahead(const std::vector<Analysis>& analyses, std::size_t migration) {
@@ -538,6 +537,11 @@ class File {
     finding.holds_after = std::move(entry.holds_after);
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
+    if (!rule.ruling.question.empty()) {
+      const ObjectName& object = action.on.name.empty() ? action.object : action.on;
+      finding.question = question_about(rule.ruling, object.name.empty() ? "these objects" : describe(object),
+                                        "column " + object.name + "." + action.part);
+    }
     std::size_t offset =
         action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);
     // The ignore comment that answers it must go above split's block, whose start may be far away.
@@ -679,6 +683,34 @@ void replay(const Migration& migration, std::size_t position, const LintOptions&
   known.forms->end(migration.up.stage);
 }
 
+// Takes the migrations before the first selected one from the checkpoints, unless more than a LintedHistory must follow
+// them. Returns how many it has taken.
+std::size_t resume(std::span<const Migration> migrations, const std::vector<bool>& selected, const LintOptions& options,
+                   Knowledge& known) {
+  if (options.checkpoints == nullptr || options.unseen || known.sqlite != nullptr || known.database ||
+      known.forms->is_watching())
+    return 0;
+  const auto count = static_cast<std::size_t>(std::ranges::find(selected, true) - selected.begin());
+  LintedHistory& history = known;
+  history = options.checkpoints->after(migrations.first(count), [&](LintedHistory& state, std::size_t from) {
+    history = std::move(state);
+    for (std::size_t i = from; i < count; ++i) replay(migrations[i], i, options, known);
+    state = std::move(history);
+  });
+  return count;
+}
+
+// Only the rules learn of these objects. `migrate` lacks the earlier texts, and must infer the same stages.
+void replay_repeatables(const LintOptions& options, Knowledge& known) {
+  for (const Migration& one : options.repeatables) {
+    const auto statements = statements_of(options.dialect, one.up).value_or(std::vector<Statement>{});
+    const std::vector<Analysis> analyses = analyses_of(options.dialect, statements, known.of_rules(), one.schema);
+    known.look_ahead(analyses, known.of_rules().current_migration());
+    if (options.catalogue != nullptr) continue;
+    for (const Analysis& analysis : analyses) known.database->apply(analysis);
+  }
+}
+
 // The index of the first of the steps or files that split made of one migration.
 std::size_t first_part(const std::vector<Migration>& migrations, std::size_t index, Dialect dialect) {
   if (migrations[index].step > 0) return index - std::min(index, migrations[index].step - 1);
@@ -773,12 +805,14 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   const bool others_have_down =
       std::ranges::any_of(migrations, [](const Migration& migration) { return migration.down.has_value(); });
   std::size_t release_from = 0;
-  for (std::size_t i = 0; i < migrations.size() && !options.quit.stop_requested(); ++i) {
+  const std::size_t resumed = resume(migrations, selected, options, known);
+  for (std::size_t i = resumed; i < migrations.size() && !options.quit.stop_requested(); ++i) {
     if (!selected[i]) {
       replay(migrations[i], i, options, known);
       continue;
     }
     if (options.one_plan && !known.database) known.database = known.directory;  // they are equal up to here
+    if (options.one_plan && report.migrations == 0) replay_repeatables(options, known);
     if (report.migrations++ == 0 || !options.one_plan) release_from = first_part(migrations, i, options.dialect);
     const std::size_t found_before = report.findings.size();
     File(migrations[i], options, known, report, rules).lint(i, i - release_from, others_have_down);

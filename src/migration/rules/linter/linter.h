@@ -22,6 +22,8 @@
 
 namespace syzygy::migration {
 
+struct LintCheckpoints;
+
 struct LintOptions {
   Dialect dialect = Dialect::kPostgres;
   StageRules stages;
@@ -38,6 +40,10 @@ struct LintOptions {
   const Schema* catalogue = nullptr;           // the database, before the first selected migration
   std::stop_token quit;                        // once it is requested, the report is incomplete
   Orm orm = Orm::kUnknown;                     // of the project
+  // With `one_plan`: the texts of repeatable migrations that have run before the selected ones. No stage depends on
+  // them.
+  std::vector<Migration> repeatables = {};
+  LintCheckpoints* checkpoints = nullptr;  // optional; they change no result
 };
 
 // A statement of a migration that has a steps file, as its author wrote it.
@@ -66,6 +72,7 @@ struct Finding {
   ObjectName about;                                          // likewise
   std::size_t migration = 0;                                 // its index in the directory
   std::optional<AuthorsStatement> origin;                    // of a finding in a step, if it is known; see steps_lint.h
+  std::string question;                                      // the rule's, with this statement's names
 };
 
 struct LintReport {

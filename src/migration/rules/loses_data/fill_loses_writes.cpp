@@ -15,9 +15,9 @@ const Rule kFillLosesWrites{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = kMayLoseWrites,
-               .if_no = "to keep every write",
-               .if_yes = "if there are no such writes, or they may be lost"},
+    .ruling = {.question = "May the values that old code writes to {object} after the copy be lost?",
+               .if_no = kToKeepWrites,
+               .if_yes = kIfWritesMayBeLost},
     .also_ignored_as = {&kStaleFill},
     .when = When::kBeforeDeployment,
     .triggers =

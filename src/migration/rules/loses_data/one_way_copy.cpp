@@ -21,9 +21,10 @@ const Rule kOneWayCopy{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = kMayLoseWrites,
-               .if_no = "to keep every write",
-               .if_yes = "if there are no such writes, or they may be lost"},
+    .ruling = {.question = "May old code read outdated values from {object}, and lose some of its writes there?",
+               .if_no = kToKeepWrites,
+               .if_yes = "if old code never uses a row that new code has changed, or its writes may be lost, copy only "
+                         "to the new column"},
     .triggers =
         "The trigger that syzygy split writes for a computed column, if the same release drops an input that it does "
         "not copy back to.",

@@ -79,9 +79,13 @@ const Rule kOpenedBeforeDrop{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = "May they be exposed?",
-               .instead = "move the statement to the migration that drops the table, or, if it is there already, "
-                          "delete the steps file and split the migration again"},
+    .ruling =
+        {.question =
+             "May roles read and change rows of {object} that are hidden from them today, until the table is dropped?",
+         .instead = "move the statement to the migration that drops the table; if the statement is there already, "
+                    "delete the steps file and split the migration again",
+         .if_no = "to keep the rows protected",
+         .if_yes = "if the rows need no protection, leave them exposed until the drop"},
     .tables = Tables::kAny,
     .when = When::kBeforeDeployment,
     .triggers =

@@ -9,9 +9,10 @@ const Rule kOverwrittenWrites{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = kMayLoseWrites,
-               .if_no = "to keep every write",
-               .if_yes = "if there are no such writes, or they may be lost"},
+    .ruling = {.question = "May the values that new code has written be replaced by outdated ones from {object}?",
+               .if_no = kToKeepWrites,
+               .if_yes = "if new code does not write the new column yet, or those values may be lost, let the UPDATE "
+                         "overwrite the column"},
     .when = When::kAfterDeployment,
     .triggers =
         "After the deployment, an UPDATE of a column that the release adds copies from what the release "

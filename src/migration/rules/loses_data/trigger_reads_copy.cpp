@@ -71,11 +71,15 @@ const Rule kTriggerReadsCopy{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = "May it compute with an outdated value when old code writes?",
-               .instead = "use the old column there until the next release, or, for a rename, move the statement into "
-                          "that migration",
-               .only_before_deployment = true,
-               .only_check_stops = true},
+    .ruling =
+        {.question =
+             "May this trigger read NULL or an outdated value from the new column whenever old code writes a row?",
+         .instead = "let the trigger read the old column until the next release, or, for a rename, move the statement "
+                    "into the migration that renames the column",
+         .only_before_deployment = true,
+         .only_check_stops = true,
+         .if_no = "if the trigger's result must also be right for old code's writes",
+         .if_yes = "if a wrong result does no harm, let the trigger read the outdated value"},
     .tables = Tables::kAny,
     .when = When::kBeforeDeployment,
     .triggers =

@@ -19,9 +19,9 @@ Fix fix_for_tool_step() {
   return edit_fix("replace the code that reads rows with SQL, such as one UPDATE, which split can then divide");
 }
 
-Fix marker_fix(std::string_view condition, Stage stage) {
-  return with_condition(condition,
-                        {Fix::Kind::kMarker, "add to the file", "-- syzygy:stage " + std::string(to_string(stage))});
+Fix marker_fix(std::string_view answer, Stage stage) {
+  return {Fix::Kind::kMarker, std::string(answer) + "; add to the file",
+          "-- syzygy:stage " + std::string(to_string(stage))};
 }
 
 // The fix that avoids the harm, if there is one.
@@ -31,19 +31,24 @@ std::optional<Fix> safe_fix(const Objection& objection, const Migration& migrati
   const bool needs_original = objection.alternative && objection.alternative->kind == Fix::Kind::kSplit &&
                               migration.step == 0 &&
                               origin_of(options.dialect, migration.up.text) != FileOrigin::kAuthor;
-  if (needs_original) return edit_fix("restore the original migration, and split it with", objection.alternative->code);
+  if (needs_original)
+    return edit_fix("restore the original migration, and run split with", objection.alternative->code);
   return objection.alternative;
 }
 
 std::optional<Fix> project_setting(const Objection& objection) {
   const AnsweringSetting setting = find_rule(objection.rule)->ruling.setting;
   if (setting == AnsweringSetting::kNewConstraint)
-    return Fix{Fix::Kind::kSetting, "for every key, under [stages] in syzygy.toml", "new_constraint = \"post_deploy\""};
+    return Fix{Fix::Kind::kSetting,
+               "if new code never needs a new key at once, add every key after the deployment; set under [stages] in "
+               "syzygy.toml",
+               "new_constraint = \"post_deploy\""};
   if (setting != AnsweringSetting::kSeverity || objection.consequence == Consequence::kLosesData ||
       objection.rule == kNewEnumValue.id) {
     return std::nullopt;
   }
-  return Fix{Fix::Kind::kSetting, "if always, under [lint.severity] in syzygy.toml",
+  return Fix{Fix::Kind::kSetting,
+             "to accept this in every migration of the project, set under [lint.severity] in syzygy.toml",
              std::string(objection.rule) + " = \"off\""};
 }
 
@@ -70,42 +75,58 @@ void add_marker_questions(Stage stage, const std::vector<Objection>& objections,
   if (asked.size() > kMarkerQuestionsMax) notes.back() += " syzygy lint lists more.";
 }
 
-std::string_view when_stage_fits(Stage stage) {
-  return stage == Stage::kPreDeploy ? "if old code works after this migration"
-                                    : "if new code works before this migration";
+// `has_questions`: notes list the questions that the marker would answer.
+Fix file_stage_fix(Stage stage, bool has_questions) {
+  const bool is_early = stage == Stage::kPreDeploy;
+  const std::string condition =
+      has_questions ? "if you can answer yes to each question below for " + std::string(to_string(stage))
+      : is_early    ? "if old code works after this migration"
+                    : "if new code works before this migration";
+  return marker_fix(condition + ", run the whole file " + (is_early ? "before" : "after") + " the deployment", stage);
 }
 
 }  // namespace
 
 Fix fix_by_split(const Objection& objection, const VerdictOptions& options) {
-  if (options.splits_branch) return {Fix::Kind::kCommand, "", "syzygy split"};
-  return split_fix("", std::string(find_rule(objection.rule)->ruling.split_flags.value_or("")));
+  const char* words = objection.question.empty() ? "" : "let split write steps that suit both releases";
+  if (options.splits_branch) return {Fix::Kind::kCommand, words, "syzygy split"};
+  return split_fix(words, std::string(find_rule(objection.rule)->ruling.split_flags.value_or("")));
 }
 
-Fix ignore_fix(const Objection& objection, std::string_view condition) {
+Fix ignore_fix(const Objection& objection, std::string_view answer) {
   const std::optional<StepSource>& source = objection.source;
   const std::string& names = objection.names_in_reason;
-  const std::string answer =
+  const std::string comment =
       std::string(objection.rule) + " because " + (names.empty() ? "" : names + ": ") + std::string(kReasonPlaceholder);
   const bool has_statement = !source || source->place || source->file == objection.file;
-  return with_condition(
-      condition, has_statement ? Fix{Fix::Kind::kIgnore, "add above it", "-- syzygy:ignore " + answer}
-                               : Fix{Fix::Kind::kIgnore, "add to " + source->file, "-- syzygy:ignore-file " + answer});
+  const std::string add = std::string(answer) + "; add ";
+  return has_statement ? Fix{Fix::Kind::kIgnore, add + "above the statement", "-- syzygy:ignore " + comment}
+                       : Fix{Fix::Kind::kIgnore, add + "to " + source->file, "-- syzygy:ignore-file " + comment};
+}
+
+Fix explain_fix(const Objection& objection) {
+  return {Fix::Kind::kCommand, "follow the steps in", "syzygy explain " + std::string(objection.rule)};
+}
+
+std::optional<Fix> way_to_overrule(const Objection& objection) {
+  const Ruling& ruling = find_rule(objection.rule)->ruling;
+  if (ruling.fails_on_any_row) return std::nullopt;
+  if (objection.consequence == Consequence::kBlocksTable)
+    return ignore_fix(objection, "if the lock is acceptable, let the application's queries wait");
+  if (objection.consequence == Consequence::kCannotRun)
+    return ignore_fix(objection, "if you have seen your database accept this migration, run the statement as written");
+  return ignore_fix(objection, ruling.if_yes);
 }
 
 void add_fixes(Objection& objection, const Migration& migration, const VerdictOptions& options, bool offers_marker) {
   std::vector<Fix>& fixes = objection.fixes;
   const bool asks = !objection.question.empty();
-  const Fix explain{Fix::Kind::kCommand, "follow the steps in", "syzygy explain " + std::string(objection.rule)};
-  const Fix safe = safe_fix(objection, migration, options).value_or(explain);
+  const Fix safe = safe_fix(objection, migration, options).value_or(explain_fix(objection));
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   if (objection.archive) fixes.push_back(*objection.archive);
   if (!asks) {
-    const Consequence consequence = objection.consequence;
-    fixes.push_back(ignore_fix(objection, consequence == Consequence::kBlocksTable ? "if the lock is acceptable"
-                                          : consequence == Consequence::kCannotRun ? "if it runs nevertheless"
-                                                                                   : "if no running code is affected"));
+    if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
   }
   fixes.push_back(offers_marker && objection.answered_by_stage ? marker_fix(ruling.if_yes, objection.stage)
@@ -123,7 +144,7 @@ MarkerAdvice marker_advice(const ByStage& outcomes) {
       continue;
     }
     const bool answers_nothing = std::ranges::all_of(objections, is_later_question);
-    advice.fixes.push_back(marker_fix(answers_nothing ? when_stage_fits(stage) : "if each answer below is yes", stage));
+    advice.fixes.push_back(file_stage_fix(stage, !answers_nothing));
     add_marker_questions(stage, objections, advice.notes);
   }
   if (advice.fixes.empty()) advice.notes = std::move(breaks);
@@ -150,11 +171,12 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
   MarkerAdvice& markers = objection.markers = marker_advice(outcomes);
   state_late_effects(options.dialect, migration.up, markers.fixes);
   if (markers.fixes.empty()) {
-    markers.fixes.push_back(is_tool_step ? fix_for_tool_step()
-                                         : edit_fix("neither stage suits the whole file, so divide it into several"));
-  } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
     markers.fixes.push_back(
-        {Fix::Kind::kSetting, "for all such statements, set " + setting + " to a stage, with the effects above"});
+        is_tool_step ? fix_for_tool_step()
+                     : edit_fix("neither stage suits the whole file, so divide the file into several migrations"));
+  } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
+    markers.fixes.push_back({Fix::Kind::kSetting, "to answer for all such statements in the project, set " + setting +
+                                                      " to a stage, with the effects above"});
   }
   const bool is_mixed = unknown.metadata.contains("pre_deploy") || unknown.metadata.contains("post_deploy");
   if (is_tool_step || migration.repeatable || (!is_mixed && markers.notes.empty())) {
@@ -163,7 +185,7 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
   } else {
     objection.fixes = {fix_by_split(objection, options)};
     for (const auto& [stage, objections] : outcomes) {
-      if (objections.empty()) objection.fixes.push_back(marker_fix(when_stage_fits(stage), stage));
+      if (objections.empty()) objection.fixes.push_back(file_stage_fix(stage, false));
     }
     state_late_effects(options.dialect, migration.up, objection.fixes);
   }

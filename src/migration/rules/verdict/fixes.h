@@ -17,8 +17,14 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
 
 // For an objection that `split` settles.
 Fix fix_by_split(const Objection& objection, const VerdictOptions& options);
-// The comment that waives it. `condition` says when that is right: "if so".
-Fix ignore_fix(const Objection& objection, std::string_view condition);
+// The comment that waives it. `answer` says when that is right, and what happens then.
+Fix ignore_fix(const Objection& objection, std::string_view answer);
+
+// Refers to the rule's safe form, where there is no fix for this statement.
+Fix explain_fix(const Objection& objection);
+
+// The ignore comment for an objection that asks nothing; nullopt if it could not help.
+std::optional<Fix> way_to_overrule(const Objection& objection);
 
 MarkerAdvice marker_advice(const ByStage& outcomes);
 

@@ -21,7 +21,8 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kSafeFormBytesMax = 500;
-constexpr std::string_view kIsUnaffected = "Is it certain that no running code is affected?";
+constexpr std::string_view kIsUnaffected =
+    "Is it certain that this problem affects neither old nor new code while both releases run?";
 
 // A pending migration, or one of its steps.
 struct Judged {
@@ -118,7 +119,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.source = source_of(finding.origin, *judged.migration, options.dialect);
   objection.problem = finding.message;
   if (is_question(finding) && rule.consequence != Consequence::kCannotRun)
-    objection.question = ruling.question.empty() ? kIsUnaffected : ruling.question;
+    objection.question = finding.question.empty() ? std::string(kIsUnaffected) : finding.question;
   // The recipes that have an alternative need PostgreSQL. What split has written, it cannot improve.
   const bool is_generated = origin_of(options.dialect, judged.migration->up.text) != FileOrigin::kAuthor;
   objection.split_has_recipe =
@@ -199,7 +200,9 @@ LintOptions hazards_only(const VerdictOptions& options) {
   lint_options.stages = options.stages;
   lint_options.quit = options.quit;
   lint_options.orm = options.orm;
+  lint_options.checkpoints = options.checkpoints;
   lint_options.one_plan = true;
+  lint_options.repeatables = options.repeatables;
   lint_options.assume_required = true;
   lint_options.deduplicate = true;
   lint_options.fingerprints = false;

@@ -1,0 +1,1 @@
+"""One example of every question that check and split ask. See README.md."""
