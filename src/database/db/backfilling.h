@@ -29,7 +29,8 @@ class Backfilling {
   [[nodiscard]] virtual migration::Dialect dialect() const = 0;
 
   // The settings on which the meaning of a statement depends, in a form to store, so that every worker uses the same.
-  virtual Sql<std::string> current_settings() = 0;
+  // `sets` are the migration's own SET statements, which apply to the result but not to the session.
+  virtual Sql<std::string> current_settings(const std::vector<std::string>& sets) = 0;
   // The same settings, except that row-level security applies instead of stopping the statement.
   [[nodiscard]] virtual std::string under_policies(std::string settings) const { return settings; }
   // A query that should follow an index. It waits for a lock no longer than the lock timeout.

@@ -49,7 +49,7 @@ void AppliedHistory::note_backfills() {
 Result<void> AppliedHistory::check_backfill_edit(const PlannedStep& step) const {
   const auto earlier = incomplete_.find(step.step.id);
   if (earlier == incomplete_.end()) return {};
-  const std::string_view statement = step.backfill ? step.statements.front().text : std::string_view();
+  const std::string_view statement = step.backfill ? step.statements.back().text : std::string_view();
   if (where_to_start(request_.dialect, *earlier->second, step.step, statement) != BackfillStart::kRefused) return {};
   return refuse("BACKFILL_EDITED", step.file + ": " + edited_backfill_text(step.step.id, request_.command_flags),
                 {{"id", step.step.id.value}, {"file", step.file}});

@@ -411,7 +411,7 @@ class ForwardPlanner {
   // runs a backfill that a later migration needs.
   bool queues(const PlannedStep& step, std::span<const Pending> later) {
     if (!request_.backfills) return false;
-    const std::string& statement = step.statements.front().text;
+    const std::string& statement = step.statements.back().text;
     if (!result_.first_deployment_reason.empty()) {
       BackfillDependents of_this;
       of_this.add(step.step.id, statement, step.backfill->by, definitions_);

@@ -1,8 +1,10 @@
 #include "migration/stage/transaction.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 
+#include "base/text.h"
 #include "migration/sql/batched_statement.h"
 #include "migration/sql/keywords.h"
 
@@ -16,6 +18,17 @@ bool is_plain_set(const Statement& statement, const Analysis& analysis) {
   if (!analysis.actions.front().is<op::Session>()) return false;
   return has_keyword_at(Dialect::kPostgres, statement.text, 0, {"SET"}) &&
          !has_keyword_at(Dialect::kPostgres, statement.text, 1, {"LOCAL", "TRANSACTION", "CONSTRAINTS"});
+}
+
+// A backfill stores the first four settings for all of its batches, which have their own timeouts.
+bool may_precede_backfill(Dialect dialect, const Statement& statement) {
+  constexpr auto kSettings =
+      std::to_array<std::string_view>({"timezone", "datestyle", "intervalstyle", "search_path", "lock_timeout",
+                                       "statement_timeout", "transaction_timeout"});
+  if (dialect != Dialect::kPostgres || !has_keyword_at(dialect, statement.text, 0, {"SET"})) return false;
+  const Analysis analysis = analyze_statement(dialect, statement.text);
+  const Action& action = analysis.actions.front();
+  return action.is<op::Set>() && std::ranges::count(kSettings, to_lower(action.get<op::Set>().name)) > 0;
 }
 
 // Follows the transaction control of a file, as the server does.
@@ -92,10 +105,14 @@ Result<void> check_backfill(Dialect dialect, const Script& script, const std::ve
   if (!script.backfill) return {};
   std::string why =
       "-- syzygy:backfill needs exactly one statement, an UPDATE or DELETE. Move any others to another migration";
-  if (statements.size() == 1) {
-    const auto batched = read_batched(dialect, statements.front().text);
+  const auto first =
+      std::ranges::find_if_not(statements, [&](const Statement& one) { return may_precede_backfill(dialect, one); });
+  if (!statements.empty() && first >= statements.end() - 1) {
+    const auto batched = read_batched(dialect, statements.back().text);
     if (batched) return {};
     why = "this statement cannot run as a backfill: " + batched.error();
+  } else if (first != statements.end() && has_keyword_at(dialect, first->text, 0, {"SET"})) {
+    why += ". A SET above it may change only TimeZone, DateStyle, IntervalStyle or search_path";
   }
   const Place place{statements.empty() ? script.first_line : statements.back().place.line, 1};
   return failure(ErrorCode::kFailedPrecondition, "BACKFILL_REFUSED", at(script.path, place) + ": " + why,

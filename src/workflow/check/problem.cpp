@@ -25,7 +25,10 @@ void name_source(migration::Diagnostic& diagnostic, std::span<const migration::M
   const auto sources = capture::read_source_comments(original.up.text);
   for (migration::Fix& fix : diagnostic.fixes) {
     if (!sources.empty() && (fix.kind == Kind::kEdit || fix.kind == Kind::kModel)) {
-      fix.words += " (in " + sources.front().path + ")";
+      // The tool's code cannot hold a marker.
+      const bool has_marker = (fix.words + fix.code).contains("-- syzygy:");
+      fix.words += " (in " + sources.front().path +
+                   (has_marker ? ", but put the -- syzygy: lines in the captured SQL file)" : ")");
     } else if (original.of_prisma && fix.kind == Kind::kModel) {
       fix.words += " (in schema.prisma)";
     }

@@ -92,7 +92,7 @@ std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& 
     if (!statements || statements->empty()) continue;
     if (!definitions) definitions = definitions_of(dialect, {directory_.data(), own + 1});
     migration::BackfillDependents dependents;
-    dependents.add(earlier.id, statements->front().text, earlier.up.backfill->by, *definitions);
+    dependents.add(earlier.id, statements->back().text, earlier.up.backfill->by, *definitions);
     if (dependents.find(*own, step.analyses.representatives(step.statements), step.analyses.distinct(), *definitions))
       found.push_back(earlier.id);
   }

@@ -2,8 +2,9 @@
 
 import unittest
 
+from ..support.site import syzygy
 from . import test_commands
-from .test_commands import orders
+from .test_commands import DROP, SHORT_LEASE, orders
 
 SLOWLY = "CREATE FUNCTION slowly(n int, seconds float) RETURNS int LANGUAGE sql AS 'SELECT pg_sleep(seconds); SELECT n + 1';"
 LARGEST_BATCH = "SELECT max(rows) FROM (SELECT count(*) AS rows FROM orders WHERE n > 0 GROUP BY xmin::text) AS batches"
@@ -41,6 +42,38 @@ class Joins(test_commands.BackfillTest):
         self.prepare(schema, m0002_fill="-- syzygy:backfill\nUPDATE orders SET n = n + 1 FROM lines WHERE order_id = id;")
         self.expect(0, self.local("--batch-rows", "1"))
         self.assertEqual(self.sql("SELECT n FROM orders ORDER BY id"), [0, 1, 0])
+
+
+class Settings(test_commands.BackfillTest):
+    FILL = """SET TIME ZONE 'Asia/Tokyo'; SET lock_timeout TO 10000; SET search_path TO other, public;
+        UPDATE orders SET n = n + extract(hour FROM to_timestamp(0));"""
+
+    def test_they_survive_a_restart(self):
+        self.prepare(orders(100), m0002_fill=f"-- syzygy:backfill\n{self.FILL}")
+        killed = syzygy(
+            *self.local_command("--batch-rows", "10", "--lease", SHORT_LEASE), env={"SYZYGY_KILL_AT": "target_batch_after_commit:3"}
+        )
+        self.assertEqual(self.counts(), [0, 9], killed.err)
+        self.expect(0, self.local())
+        self.assertEqual(self.counts(), [9])
+
+    def test_a_worker_uses_them_and_a_later_drop_waits(self):
+        self.prepare(orders(100), m0002_fill=f"-- syzygy:backfill background\n{self.FILL}", m0003_drop=DROP)
+        self.expect(0, self.local("--to", "0002"))
+        self.expect(0, syzygy("plan", "--database", self.at.database, "--dir", self.at.dir), "waits for backfill 0002")
+        self.expect(0, self.backfill("run"))
+        self.assertEqual(self.counts(), [9])
+
+    def test_they_end_with_the_file(self):
+        later = "CREATE TABLE later AS SELECT current_setting('search_path') AS path;"
+        self.prepare(orders(3), m0002_fill=f"-- syzygy:backfill\n{self.FILL}", m0003_later=later)
+        self.expect(0, self.local())
+        self.assertNotIn("other", self.sql("SELECT path FROM later")[0])
+
+    def test_one_that_the_batches_would_lack_is_refused(self):
+        self.prepare(orders(3), m0002_fill=f"-- syzygy:backfill\nSET session_replication_role = replica; {self.FILL}")
+        self.expect(65, self.local(), "may change only TimeZone")
+        self.assertEqual(self.counts(), [0])
 
 
 class LostBatches(test_commands.BackfillTest):

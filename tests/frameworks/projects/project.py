@@ -21,6 +21,7 @@ class Project:
     name: str  # also of its directory in APPS
     title: str
     migrate: str  # the framework's own command
+    validate = ""  # its command that fails unless its history matches the files, for projects with views
     pre_deploy = "syzygy migrate --pre-deploy"
     deployed = "syzygy migrate --post-deploy --deployed"
     wrapper: tuple[str, ...] = ("syzygy", "run", "--")
@@ -107,6 +108,4 @@ class CapturedProject(Project):
             for file, migration in zip(files, release.migrations, strict=True):
                 if migration.marker:
                     self.checkout.insert(file, f"-- syzygy:{migration.marker}")
-                if migration.marker == "backfill":  # docs/capture.md
-                    self.checkout.must(f"sed -i '/^SET /d' {file}")
         return super().prepare(release)

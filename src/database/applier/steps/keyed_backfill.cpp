@@ -51,8 +51,12 @@ ApplyResult KeyedBackfillOperation::apply() {
 db::Sql<void> KeyedBackfillOperation::inspect(const migration::BatchedStatement& statement, bool from_start,
                                               std::expected<KeyedTable, std::string>& table) {
   db::Backfilling& backfilling = db_.backfilling();
-  record_.settings = SYZYGY_TRY(from_start ? backfilling.current_settings() : db::Sql<std::string>(earlier_->settings));
-  const auto access = db_.visibility() != nullptr ? row_access(step_, 0) : std::nullopt;
+  std::vector<std::string> sets;
+  sets.reserve(index_);
+  for (std::size_t i = 0; i < index_; ++i) sets.push_back(step_.statements[i].text);
+  record_.settings =
+      SYZYGY_TRY(from_start ? backfilling.current_settings(sets) : db::Sql<std::string>(earlier_->settings));
+  const auto access = db_.visibility() != nullptr ? row_access(step_, index_) : std::nullopt;
   if (access) {
     const bool allowed = SYZYGY_TRY(
         context_.options.allows_filtered_rows ? db::Sql<bool>(true) : db_.visibility()->policies_allow_all(*access));

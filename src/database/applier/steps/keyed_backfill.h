@@ -31,7 +31,8 @@ class KeyedBackfillOperation final : public Operation {
   history::Ledger& ledger_ = runner_.session().ledger();
   const db::TargetOptions& options_ = runner_.session().options();
   history::BackfillTable& backfills_ = runner_.session().backfills();
-  BackfillRun run_{runner_, 0};
+  const std::size_t index_ = step_.statements.size() - 1;  // only SET statements precede it
+  BackfillRun run_{runner_, index_};
   history::BackfillRecord& record_ = run_.record();
   const std::optional<history::BackfillRecord>& earlier_ = run_.earlier();
 };

@@ -126,9 +126,12 @@ std::vector<std::vector<std::string>> usable_keys(const Rows& columns) {
 
 }  // namespace
 
-Sql<std::string> PostgresBackfilling::current_settings() {
+Sql<std::string> PostgresBackfilling::current_settings(const std::vector<std::string>& sets) {
   // Behind a pooler, the address's own settings apply only inside Syzygy's transactions.
   auto begun = db_.begin_read();
+  for (const std::string& set : sets) {
+    if (begun) begun = db_.write({set});
+  }
   auto rows = begun ? db_.query(kSettingsQuery) : std::unexpected(begun.error());
   db_.rollback();
   if (!rows) return std::unexpected(rows.error());

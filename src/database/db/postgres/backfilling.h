@@ -10,7 +10,7 @@ class PostgresBackfilling final : public Backfilling {
   PostgresBackfilling(Connection& db, Duration lock_timeout) : db_(db), lock_timeout_(lock_timeout) {}
 
   [[nodiscard]] migration::Dialect dialect() const override { return migration::Dialect::kPostgres; }
-  Sql<std::string> current_settings() override;
+  Sql<std::string> current_settings(const std::vector<std::string>& sets) override;
   [[nodiscard]] std::string under_policies(std::string settings) const override;
   Sql<Rows> read(const std::string& settings, const Query& query) override;
   Sql<void> apply_settings(const std::string& settings, bool by_index) override;

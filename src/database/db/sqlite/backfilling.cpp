@@ -89,7 +89,7 @@ Sql<std::vector<std::vector<std::string>>> cursor_keys(Connection& db, const std
 
 }  // namespace
 
-Sql<std::string> SqliteBackfilling::current_settings() { return std::string(); }
+Sql<std::string> SqliteBackfilling::current_settings(const std::vector<std::string>&) { return std::string(); }
 
 Sql<Rows> SqliteBackfilling::read(const std::string&, const Query& query) { return db_.query(query.sql, query.params); }
 

@@ -10,7 +10,7 @@ class SqliteBackfilling final : public Backfilling {
   explicit SqliteBackfilling(Connection& db) : db_(db) {}
 
   [[nodiscard]] migration::Dialect dialect() const override { return migration::Dialect::kSqlite; }
-  Sql<std::string> current_settings() override;
+  Sql<std::string> current_settings(const std::vector<std::string>& sets) override;
   Sql<Rows> read(const std::string& settings, const Query& query) override;
   Sql<void> apply_settings(const std::string& settings, bool by_index) override;
   Sql<void> limit_statement_time(Duration) override { return {}; }

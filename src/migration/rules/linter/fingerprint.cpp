@@ -102,6 +102,9 @@ constexpr auto kRewordedFindings = std::to_array<Rewording>({
 
 // Errors from migration/source and split_statements(), which the rule `unreadable` reports.
 constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
+    {", or finish the earlier migrations, run flyway migrate -target=VERSION with its version, and then syzygy history "
+     "adopt",
+     ""},
     {" is not supported; use none or file", " is not known; known are none and file"},
     {" is not supported; end statements with semicolons, and put function bodies in dollar quotes",
      " is not read; end the statements with semicolons, which function bodies in dollar quotes may hold"},
@@ -148,6 +151,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
     {"-- syzygy:backfill [background], ", ""},
     {"-- syzygy:allow-filtered-rows, ", ""},
     {"-- syzygy:no-copy, ", ""},
+    {". A SET above it may change only TimeZone, DateStyle, IntervalStyle or search_path", ""},
     {"the markers are: -- syzygy:stage", "known are: -- syzygy:stage"},
     {" precedes statements that look like a down migration, but they would run as part of the up migration. Mark them "
      "as this directory's format requires (-- syzygy:down in plain files), or reword the comment",
