@@ -39,7 +39,8 @@ using ListedColumns = std::map<std::string, std::set<std::string>>;  // by table
 // Nullopt if a line is no entry, as after a merge conflict.
 std::optional<ListedColumns> parse_column_list(std::string_view text);
 
-// Whether a model names the column in `ignored_columns`. It cannot tell the model's table.
-bool is_ignored_by_model(const Tool& tool, const std::string& column);
+// Whether a model names the column in `ignored_columns`. A model that is named after another listed table does not
+// count.
+bool is_ignored_by_model(const Tool& tool, const std::string& table, const std::string& column);
 
 }  // namespace syzygy::capture

@@ -20,7 +20,7 @@ constexpr auto kGuardedInSql =
 
 constexpr auto kExistenceTests = std::to_array<std::string_view>(
     {"column_exists?", "table_exists?", "view_exists?", "data_source_exists?", "index_exists?", "index_name_exists?",
-     "foreign_key_exists?", "check_constraint_exists?"});
+     "foreign_key_exists?", "check_constraint_exists?", "column_names.include?", "columns_hash", "tables.include?"});
 
 struct GuardedMethod {
   std::string_view name;
@@ -122,7 +122,7 @@ RecordedMigration with_rails_guards(RecordedMigration migration) {
   for (const std::string& call : calls) {
     const std::string lost = keep_guard(call, calls, guarded);
     if (lost.empty()) continue;
-    migration.program = "Rails evaluates its " + lost + " in Ruby, so the SQL lacks that condition";
+    migration.program = "Rails evaluates its " + lost + " in Ruby";
     return migration;
   }
   return guarded;

@@ -27,12 +27,13 @@ constexpr auto kConditionWords = std::to_array<std::string_view>({"if", "unless"
 constexpr auto kConditionSymbols = std::to_array<std::string_view>({" ? ", "&&", "===", "!=="});
 constexpr auto kShortCircuits = std::to_array<std::string_view>({" and ", " or ", " || "});
 
-// Not now() alone, with which SQLAlchemy and Knex name the server's function.
+// Not now() alone, with which SQLAlchemy and Knex name the server's function. The last three enqueue a job.
 constexpr auto kOutsideInputs = std::to_array<std::string_view>(
-    {"date.today", "datetime.today", "datetime.now(", "datetime.utcnow(", "time.time(", "time.strftime(",
-     "Date.today", "Date.current",   "Time.now",      "Time.current",     "Time.zone",  "from_now",
-     "new Date()", "Date.now",       "random.",       "Math.random",      "os.environ", "os.getenv",
-     "ENV[",       "ENV.fetch",      "process.env"});
+    {"date.today",   "datetime.today", "datetime.now(", "datetime.utcnow(", "time.time(",    "time.strftime(",
+     "Date.today",   "Date.current",   "Time.now",      "Time.current",     "Time.zone",     "from_now",
+     "new Date()",   "Date.now",       "random.",       "Math.random",      "os.environ",    "os.getenv",
+     "ENV[",         "ENV.fetch",      "process.env",   "Rails.env",        "perform_later", "perform_async",
+     "deliver_later"});
 
 bool is_in_word(std::string_view text, std::size_t at) {
   return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;

@@ -1,12 +1,14 @@
 #include "capture/successor.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include "capture/recording.h"
 #include "migration/source/markers.h"
+#include "migration/source/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/white_space.h"
 
@@ -28,9 +30,15 @@ bool is_binding(std::string_view line) {
   return line.starts_with("-- syzygy:record ") || line.starts_with("-- source ");
 }
 
+// The markers that only an author writes.
 bool is_about_file(std::string_view line) {
-  return line.starts_with("-- syzygy:stage ") || line.starts_with("-- syzygy:ignore-file ");
+  constexpr std::array kMarkers{"stage ", "ignore-file ", "backfill", "depends ", "no-copy", "allow-filtered-rows"};
+  return std::ranges::any_of(kMarkers, [&](const char* marker) {
+    return migration::trimmed(line).starts_with(std::string("-- syzygy:") + marker);
+  });
 }
+
+bool is_tool_marker(std::string_view line) { return migration::trimmed(line).starts_with("-- syzygy:tool"); }
 
 template <class Chosen>
 std::string lines_where(const std::string& text, Chosen chosen) {
@@ -41,8 +49,8 @@ std::string lines_where(const std::string& text, Chosen chosen) {
   return lines;
 }
 
-// The digest does not cover the session's settings, which come first.
-bool has_captured_statements(const std::string& text) {
+// Nullopt if they were edited. The digest does not cover the session's settings, which come first.
+std::optional<RecordedMigration> captured_statements(const std::string& text) {
   RecordedMigration recorded{.record = {}, .transactions = {{}}};
   std::vector<std::string>& changes = recorded.transactions.front();
   for (const migration::Statement& one : statements_of_file(text)) {
@@ -55,10 +63,10 @@ bool has_captured_statements(const std::string& text) {
   while (!matches_shapes(recorded, digest)) {
     if (changes.empty() ||
         !is_setting(kCapturedDialect, changes.front(), analyze_statement(kCapturedDialect, changes.front())))
-      return false;
+      return std::nullopt;
     changes.erase(changes.begin());
   }
-  return true;
+  return recorded;
 }
 
 std::string with_new_binding(const std::string& old, const std::string& captured) {
@@ -77,7 +85,7 @@ std::string with_old_comments(const std::string& old, const std::string& capture
     for (std::size_t i = one.place.line - 1; i > 0; --i) {
       const std::string_view line = old_lines[i - 1].text;
       if (!line.starts_with("--") || is_binding(line)) break;
-      if (!is_about_file(line)) above.insert(0, std::string(line) + "\n");
+      if (!is_about_file(line) && !is_tool_marker(line)) above.insert(0, std::string(line) + "\n");
     }
   }
   std::map<std::size_t, std::string> by_line;
@@ -100,8 +108,12 @@ std::string tool_id_of(const migration::SourceFile& file) {
 std::optional<std::string> successor_of(const migration::SourceFile& old, const std::string& captured) {
   if (script_in(old.text).captured.digest == script_in(captured).captured.digest)
     return with_new_binding(old.text, captured);
-  if (!has_captured_statements(old.text)) return std::nullopt;
-  return with_old_comments(old.text, captured);
+  const auto statements = captured_statements(old.text);
+  if (!statements) return std::nullopt;
+  // If the old file was captured as plain SQL, its tool marker is the author's.
+  const bool keeps_tool =
+      digest_of(*statements) == script_in(old.text).captured.digest && !script_in(captured).captured.tool_reason;
+  return (keeps_tool ? lines_where(old.text, is_tool_marker) : "") + with_old_comments(old.text, captured);
 }
 
 }  // namespace syzygy::capture

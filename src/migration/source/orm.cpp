@@ -19,10 +19,13 @@ OrmFacts facts_of(Orm orm) {
               .rejects_unknown_enum_value = true,
               .casts_to_enum = true};
     case Orm::kSqlAlchemy:
-      return {.name = "SQLAlchemy", .rejects_unknown_enum_value = true};
+      return {.name = "SQLAlchemy", .rejects_unknown_enum_value = true, .reads_bigint_as_number = true};
     case Orm::kRails:  // a model's enum does not fail on an unknown value, but reads it as nil
-      return {
-          .name = "Rails", .reads_catalog = true, .rejects_unknown_enum_value = true, .accepts_newer_history = true};
+      return {.name = "Rails",
+              .reads_catalog = true,
+              .rejects_unknown_enum_value = true,
+              .accepts_newer_history = true,
+              .reads_bigint_as_number = true};
     case Orm::kKnex:
       return {.name = "Knex", .survives_new_result_type = true};
     case Orm::kTypeOrm:
@@ -35,7 +38,8 @@ OrmFacts facts_of(Orm orm) {
               .rejects_unknown_enum_value = true,
               .required_setting =
                   "set hibernate.jdbc.use_get_generated_keys=false, and ship that first. Otherwise an added or dropped "
-                  "column fails one INSERT on each connection"};
+                  "column fails one INSERT on each connection",
+              .reads_bigint_as_number = true};
   }
   std::unreachable();
 }

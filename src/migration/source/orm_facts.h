@@ -23,6 +23,7 @@ struct OrmFacts {
   bool survives_new_result_type = false;    // it keeps no prepared statements
   bool accepts_newer_history = false;       // its migration command ignores recorded migrations that it lacks
   std::string_view required_setting = {};   // a sentence for `init` to print
+  bool reads_bigint_as_number = false;      // unlike the drivers of Node.js
 
   // `type` is spelled as in op::ColumnType.
   [[nodiscard]] bool rejects_null_in(std::string_view type) const;

@@ -120,7 +120,8 @@ void add_unprotected_changes(const capture::Tool& tool, const std::string& base,
     if (has_temporary_form(action)) {
       problems.push_back({"COLUMN_LIST_NEEDED", needs_list_ahead(change, base, has_list)});
       reported.insert(change.file);
-    } else if (action.is<op::DropColumn>() && !has_list && !capture::is_ignored_by_model(tool, action.part)) {
+    } else if (action.is<op::DropColumn>() && !has_list &&
+               !capture::is_ignored_by_model(tool, change.table, action.part)) {
       problems.push_back({"COLUMN_LIST_NEEDED", needs_hidden_column(change)});
       reported.insert(change.file);
     }

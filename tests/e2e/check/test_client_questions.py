@@ -58,6 +58,11 @@ class Questions(ProjectTest):
     def test_any_other_client_is_told_of_the_null(self):
         self.ends(0, self.split("flyway", "ALTER TABLE users DROP COLUMN seats;"), "old code may read NULL", "--default seats=")
 
+    def test_only_a_client_that_may_use_node_is_told_of_its_bigint(self):
+        for client in ("rails", "knex"):
+            run = self.split(client, "ALTER TABLE users ALTER age TYPE bigint;")
+            self.assertEqual("node-postgres" in run.err, client == "knex", run.err)
+
     def test_a_serial_type_is_refused(self):
         self.ends(65, self.split("flyway", "ALTER TABLE users ALTER COLUMN id SET DATA TYPE bigserial;"), "write TYPE bigint")
 

@@ -1,6 +1,7 @@
 """What init, capture and check do for Rails, and what the initializer shows to it."""
 
 import json
+import re
 import shutil
 import unittest
 from pathlib import Path
@@ -61,7 +62,7 @@ class RailsTest(CaptureTest):
 class Initializer(RailsTest):
     def test_each_release_sees_its_own_columns_and_defaults(self):
         self.app.write(2, "status", "rename_column :accounts, :state, :status")
-        self.split()
+        self.assertNotIn("SELECT *", self.split().err)
         self.migrate("--pre-deploy")
         seen = "Account.create!.attributes.except('id').compact"
         self.assertEqual(self.value(seen, self.first), {"state": "open", "term": 86400})
@@ -100,6 +101,15 @@ class Initializer(RailsTest):
         self.ends(0, self.app.run(["bin/rails", "db:schema:cache:dump"], self.url, **PRODUCTION))
         self.assertIn("name: extra", (self.app.root / "db/schema_cache.yml").read_text())
         self.assertEqual(self.value("Account.column_names"), COLUMNS)
+
+    def test_an_application_with_partial_inserts_stores_its_own_default(self):
+        sql(self.url, "ALTER TABLE accounts ALTER state SET DEFAULT 'new'")
+        upgraded = 'require "./config/application"; Shop.config.active_record.partial_inserts = true'
+        self.assertEqual(self.value("Account.create!(state: 'open').reload.state", before=upgraded), "open")
+
+    def test_tests_name_their_columns_without_the_list(self):
+        (self.app.root / LIST).unlink()
+        self.assertIn('"accounts"."fax"', self.value("Account.all.to_sql", RAILS_ENV="test"))
 
     def test_it_fails_at_start_up(self):
         changed = """
@@ -143,6 +153,46 @@ class Branches(RailsTest):
         self.split()
         self.migrate()
 
+    def test_the_advised_backfill_runs_in_the_time_zone_of_rails(self):
+        [(name,)] = sql(self.url, "SELECT current_database()")
+        sql(self.url, f"""ALTER DATABASE "{name}" SET timezone = 'Asia/Tokyo'; INSERT INTO accounts DEFAULT VALUES""")
+        update = "UPDATE accounts SET name = extract(hour FROM to_timestamp(0))"
+        self.app.write(2, "hour", f'execute "{update}"')
+        advice = self.split(code=65).out
+        self.assertIn("lines in the captured SQL file", advice)
+        markers = "".join(re.findall(r"(?m)^ +(-- syzygy:.*\n)", advice))
+        self.assertIn("backfill", markers)
+        [file] = self.app.files("*_hour.sql")
+        file.write_text(file.read_text().replace(update, markers + update))
+        self.ends(0, self.app.syzygy("check"))
+        self.capture(self.app, "--check")
+        self.migrate("--pre-deploy")
+        self.assertEqual(sql(self.url, "SELECT name FROM accounts"), [("0",)])
+        self.assertIn(("20240101000002",), sql(self.url, self.app.history))
+
+    def test_a_new_capture_keeps_the_markers(self):
+        def write(column):
+            self.app.write(2, "fill", f'execute "UPDATE accounts SET {column} = 1 WHERE {column} IS NULL"')
+            self.app.write(3, "add", f"add_column :logs, :{column}, :text")
+
+        write("name")
+        self.capture(self.app)
+        markers = ["-- syzygy:backfill background\n-- syzygy:depends none\n", "-- syzygy:tool\n"]
+        marked = {file: text + "-- syzygy:stage pre_deploy\n" for file, text in zip(self.app.files()[-2:], markers, strict=True)}
+        for file, text in marked.items():
+            file.write_text(text + file.read_text())
+        write("fax")
+        self.app.syzygy("split", SYZYGY_SCRATCH=self.postgres.url)
+        for file, text in marked.items():
+            self.assertIn("fax", file.read_text())
+            self.assertIn(text, file.read_text())
+
+    def test_code_that_differs_in_production_is_a_tool_step(self):
+        self.app.write(2, "env", "add_column :logs, :a, :boolean, default: Rails.env.development?")
+        self.app.write(3, "job", "add_column :logs, :b, :text\nStruct.new(:perform_later).new.perform_later")
+        self.app.write(4, "guard", "add_column :accounts, :c, :text unless account.column_names.include?('c')")
+        self.ends(0, self.capture(self.app), "uses Rails.env", "uses perform_later", "column_names.include? in Ruby")
+
     def test_guards_hold_in_a_database_that_differs(self):
         sql(self.url, "ALTER TABLE accounts ADD phone text; DROP INDEX index_accounts_on_fax")
         self.app.write(2, "phone", "add_column :accounts, :phone, :text,\n  if_not_exists: true")
@@ -162,6 +212,7 @@ class ExistingProject(RailsTest):
         self.assertIn("syzygy drift", self.split().err)
         self.app.write(3, "drop_name", "remove_column :accounts, :name")
         self.author.must("git add sql-migrations; git commit -qm colour; git branch -f main")
+        self.app.put("app/models/log.rb", "class Log < ActiveRecord::Base\n  self.ignored_columns += %w[name]\nend\n")
         self.assertIn('self.ignored_columns += ["name"]', self.split(code=65).out)
         self.app.put("app/models/account.rb", "class Account < ActiveRecord::Base\n  self.ignored_columns += %w[\n name\n]\nend\n")
         self.ends(0, self.app.syzygy("check"))

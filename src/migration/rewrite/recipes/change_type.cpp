@@ -36,7 +36,8 @@ bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
 Fix new_column_fix(const Context& context, const Action& action) {
   const std::string column = sql_name(action.part);
   return model_fix(
-      "use a new name, so that each release has its own column; replace the statement with",
+      "use a new name; split then keeps both columns until old code has stopped. Before you split again, replace the "
+      "statement with",
       fmt::format("ALTER TABLE {0} ADD COLUMN {1} {2}; UPDATE {0} SET {1} = {3}; ALTER TABLE {0} DROP COLUMN {4};",
                   context.table_of(action), sql_name(made_name({action.part, "new"})),
                   type_of(context.statement, action.position).value_or(ColumnType{}).name,
@@ -211,7 +212,8 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
                  "them again; behind PgBouncer, run RECONNECT");
   }
   const KnownColumn* known = context.schema.column(action.object, action.part);
-  if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type))) {
+  if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type)) &&
+      !facts_of(context.options.orm).reads_bigint_as_number) {
     context.note("node-postgres and postgres.js return a bigint as a string, so " + described(action) +
                  " changes from a number to a string for code that uses them");
   }

@@ -300,7 +300,8 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   const bool lacks_indexes = indexes.empty() && context.schema.is_indexed(action.object, action.part);
   context.note("until the post-deploy migrations, " + new_name_of(action) + " lacks the " +
                (lacks_indexes ? "indexes, " : "") + "constraints and default of " + action.part);
-  if (!facts_of(context.options.orm).survives_new_result_type) {
+  // A library that reads the catalog needs the column list for a rename, and then names its columns.
+  if (const OrmFacts facts = facts_of(context.options.orm); !facts.survives_new_result_type && !facts.reads_catalog) {
     context.note("a prepared SELECT * on " + describe(action.object) +
                  " fails after each stage, until it is prepared again");
   }
