@@ -231,6 +231,36 @@ def _rename_table() -> Change:
     return Change("rename-table", "Rename a table", "ticket", [release], detour)
 
 
+def _view(name: str, amount: str = "quantity * 2", is_read: bool = True, with_user: bool = False) -> Release:
+    columns = [Column("amount", "integer", null=True, holds="quantity", encode=lambda quantity: quantity * 2, is_read=is_read)]
+    columns += [Column("user_id", "bigint", null=True)] if with_user else []
+    query = f"SELECT id, {amount} AS amount{', user_id' if with_user else ''} FROM orders"
+    return Release([Migration(CreateTable(Table(name, name.title(), "order", tuple(columns), query=query)))])
+
+
+def _view_edit() -> Change:
+    releases = [_view("edited"), _view("edited", with_user=True)]
+    return Change("view-edit", "Edit an `R__` view, and restart old code", "order", releases, only="hibernate")
+
+
+def _view_rollback() -> Change:
+    releases = [_view("returned"), _view("returned", with_user=True)]
+    return Change("view-rollback", "Roll back after such an edit", "order", releases, rolls_back=True, only="hibernate")
+
+
+def _view_revert() -> Change:
+    """Only the last release reads the amount, which the second one gets wrong."""
+    revert = replace(_view("reverted"), deploy_answer="--repeatable R__reverted=run")
+    releases = [_view("reverted", is_read=False), _view("reverted", "quantity * 3", is_read=False), revert]
+    return Change("view-revert", "Revert such an edit", "order", releases, only="hibernate")
+
+
+def _view_hotfix() -> Change:
+    hotfix = replace(_view("patched", "quantity + quantity"), deploy_answer="--repeatable R__patched=skip")
+    releases = [_view("patched"), replace(_view("patched", with_user=True), hotfix=hotfix)]
+    return Change("view-hotfix", "Edit the same view in a hotfix", "order", releases, only="hibernate")
+
+
 CHANGES = (
     _compute(),
     _constant_fill(),
@@ -251,5 +281,9 @@ CHANGES = (
     _ruby_data(),
     _retire_choice(),
     _rename_table(),
+    _view_edit(),
+    _view_revert(),
+    _view_rollback(),
+    _view_hotfix(),
     _add_required(),  # last, because the control stops at it and would have to start again
 )

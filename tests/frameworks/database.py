@@ -30,7 +30,8 @@ class Database:
 
     def differences(self, schema: Schema) -> list[str]:
         """Empty if the tables are those of the models, and nothing temporary is left."""
-        found = [f"{name} remains" for (name,) in self._connection.execute(_TEMPORARY)]
+        views = {f"view {table.name}" for table in schema.values() if table.query}
+        found = [f"{name} remains" for (name,) in self._connection.execute(_TEMPORARY) if name not in views]
         for table in schema.values():
             actual, expected = self._describe(table), _describe(table)
             found += [f"{table.name} lacks {one}" for one in expected - actual] + [f"{table.name} has {one}" for one in actual - expected]
@@ -46,7 +47,7 @@ class Database:
 
 def _describe(table: Table) -> set[tuple[Any, ...]]:
     return {
-        _column("id", table.id_type, False),
+        _column("id", table.id_type, bool(table.query)),
         *(_column(one.name, one.type, one.null) for one in table.columns),
         *(("f", one.name) for one in table.columns if one.references),
         *(("c", name) for name in table.non_negative),

@@ -22,6 +22,8 @@ class Release:
     migrations: Sequence[Migration] = ()
     code: Sequence[Operation] = ()  # changes to the models that need no migration
     answers: Sequence[str] = ()  # flags of split, or "ignore RULE"; each is given only after a question has offered it
+    deploy_answer: str = ""  # a flag of the pre-deploy command, likewise
+    hotfix: "Release | None" = None  # of the previous release; the second region deploys it while the first has this one
 
     # What the ledger expects besides the application's writes, by fact.
     existing: dict[str, Any] = field(default_factory=dict)  # the value of a new column in earlier rows

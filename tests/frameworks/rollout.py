@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from .checkout import Checkout
+from .checkout import Checkout, Failed
 from .instance import Instance
 from .projects.project import Project
 from .schema import Schema
@@ -13,6 +13,12 @@ from .traffic import Traffic
 class Image(NamedTuple):
     checkout: Checkout  # its directory is named after the release
     schema: Schema
+    answer: str = ""  # as Release.deploy_answer
+    hotfix: "Image | None" = None
+
+    @property
+    def has_views(self) -> bool:
+        return any(table.query for table in self.schema.values())
 
     def in_region(self, region: str) -> Checkout:
         return self.checkout.with_variables(SYZYGY_REGION=region, SYZYGY_RELEASE=self.checkout.root.name)
@@ -53,9 +59,12 @@ class Control(Rollout):
         self._replace("eu", first)
 
     def ship(self, old: Image, new: Image, rolls_back: bool) -> None:
-        new.checkout.must(self._project.migrate, self._traffic.one_request)
-        self._traffic.round()
-        self._replace("eu", new)
+        # Only for a repeatable migration does the command of an older release do anything.
+        older = old if rolls_back and new.has_views else new.hotfix
+        for image in (new, older, new) if older else (new,):
+            image.checkout.must(self._project.migrate, self._traffic.one_request)
+            self._traffic.round()
+            self._replace("eu", image)
 
 
 class Staged(Rollout):
@@ -66,7 +75,7 @@ class Staged(Rollout):
 
     def ship(self, old: Image, new: Image, rolls_back: bool) -> None:
         """Both releases start between the stages, and the new instances keep running into the next change."""
-        new.in_region("eu").must(self._project.pre_deploy, self._traffic.one_request)
+        self._first_pre_deploy("eu", new)
         self._traffic.round()
         self._replace("us", old, self._project.wrapper)
         self._deploy("eu", new)
@@ -74,8 +83,20 @@ class Staged(Rollout):
             for image in (old, new):  # these instances also load their libraries in the order in which production does
                 image.in_region("eu").must(self._project.pre_deploy)
                 self._deploy("eu", Image(image.checkout.with_variables(NO_PRELOAD="1"), image.schema))
+        if new.hotfix:
+            self._first_pre_deploy("us", new.hotfix)
+            self._deploy("us", new.hotfix)
         new.in_region("us").must(self._project.pre_deploy)
         self._deploy("us", new, self._traffic.one_request)
+
+    def _first_pre_deploy(self, region: str, image: Image) -> None:
+        checkout, command = image.in_region(region), self._project.pre_deploy
+        if image.answer:
+            code, output = checkout.run(command)
+            if code == 0 or image.answer not in output:
+                raise Failed(f"`{command}` exited {code}, and should have stopped to offer {image.answer}:\n{output}")
+            self._traffic.cell.answers.append(image.answer.split()[0])
+        checkout.must(f"{command} {image.answer}", self._traffic.one_request)
 
     def _deploy(self, region: str, image: Image, meanwhile: Callable[[], None] = lambda: None) -> None:
         self._replace(region, image, self._project.wrapper)

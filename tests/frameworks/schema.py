@@ -36,6 +36,7 @@ class Table:
     unique: tuple[str, ...] = ()  # the columns of one constraint
     indexed: tuple[str, ...] = ()
     non_negative: tuple[str, ...] = ()
+    query: str = ""  # of a view, which the code only reads; creating it again replaces it
 
     def column(self, name: str) -> Column:
         return next(column for column in self.columns if column.name == name)

@@ -75,7 +75,7 @@ class Traffic:
         return int(results[0])
 
     def _read(self, instance: Instance, row_id: int) -> None:
-        tables = self._tables(instance)
+        tables = [table for table in instance.schema.values() if table.entity == self.entity]
         if rows := self._send(instance, [_step("read", table, row_id, {}) for table in tables]):
             for table, row in zip(tables, rows, strict=True):
                 self.cell.wrong.update(self.ledger.differences(table, row_id, row))
@@ -115,7 +115,8 @@ class Traffic:
         return self._random.choice(self.ledger.ids(self.entity) or [None])
 
     def _tables(self, instance: Instance) -> list[Table]:
-        return [table for table in instance.schema.values() if table.entity == self.entity]
+        """Those that are written."""
+        return [table for table in instance.schema.values() if table.entity == self.entity and not table.query]
 
     def _columns(self, instance: Instance) -> list[Column]:
         """One for each fact."""

@@ -59,6 +59,8 @@ class Trial:
         self._traffic.entity = change.entity
         try:
             self._ship_or_detour(change)
+            if self._image.has_views:
+                self._image.checkout.must(self._project.validate)
             if is_last and self._with_syzygy:  # the framework must accept the history, and find nothing to apply
                 self._image.checkout.must(self._project.migrate)
                 self._check_database()
@@ -89,20 +91,27 @@ class Trial:
         traffic = self._traffic
         for release in releases:
             old = self._image
-            self._checkout.must("git reset -q --hard; git clean -qfd")  # discards a refused branch
+            hotfix = self._hotfix(release.hotfix) if release.hotfix else None
+            self._checkout.must("git reset -q --hard; git clean -qfd")  # discards a refused branch, or the hotfix
             self._project.write(release, old.schema)
             if self._with_syzygy:
                 traffic.cell.answers += self._project.prepare(release)
             self._image = self._merge(release.after(old.schema))
             traffic.round()  # so that old code has read the catalog and prepared its statements
             traffic.ledger.begin(traffic.entity, release)
-            self._rollout.ship(old, self._image, rolls_back)
+            self._rollout.ship(old, self._image._replace(answer=release.deploy_answer, hotfix=hotfix), rolls_back)
             traffic.ledger.finish(traffic.entity)
             self._check_database()
             errors = traffic.cell.errors.total()
             traffic.round()
             traffic.cell.errors_last |= traffic.cell.errors.total() > errors
             traffic.audit(self._database, self._image.schema)
+
+    def _hotfix(self, release: Release) -> Image:
+        """Of the running release. It is never merged."""
+        self._project.write(release, self._image.schema)
+        checkout = self._project.build(self._directory / f"{self._image.checkout.root.name}.1")
+        return Image(checkout, release.after(self._image.schema), release.deploy_answer)
 
     def _merge(self, schema: Schema) -> Image:
         self._checkout.must("git add -A; git commit -q --allow-empty -m release; git branch -f main")

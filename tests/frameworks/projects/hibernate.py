@@ -10,7 +10,7 @@ from tests.e2e.support.daemon import Daemon
 
 from ..checkout import Checkout
 from ..release import Migration
-from ..schema import Column, Schema, Table
+from ..schema import Column, CreateTable, Schema, Table
 from . import sql
 from .project import APPS, Project, build_directory, compile_models
 
@@ -24,6 +24,7 @@ _QUICK_START = (
 )
 _JAVAC = f"javac -proc:none {' '.join(f'-J{flag}' for flag in _QUICK_START)}"
 _ENTITIES = "src/main/java/shop"
+_MIGRATIONS = "src/main/resources/db/migration"
 _SETTINGS = "src/main/resources/hibernate.properties"
 _PRIMITIVES = {"integer": "int", "bigint": "long"}
 _CLASSES = {
@@ -43,6 +44,7 @@ class Hibernate(Project):
     name = "hibernate"
     title = "Hibernate"
     migrate = f"java {' '.join(_QUICK_START)} Migrate"
+    validate = f"{migrate} validate"
 
     def install(self, root: Path) -> dict[str, str]:
         return {"CLASSPATH": f"{_server_jar()}:{tools.hibernate()}"}
@@ -70,7 +72,11 @@ class Hibernate(Project):
             self.checkout.write(f"{_ENTITIES}/{table.model}.java", _entity(table))
 
     def write_migration(self, migration: Migration, schema: Schema) -> None:
-        self.checkout.write(f"src/main/resources/db/migration/V{self.number}__change.sql", sql.script(migration))
+        match migration.operations:
+            case [CreateTable(view)] if view.query:
+                self.checkout.write(f"{_MIGRATIONS}/R__{view.name}.sql", f"CREATE OR REPLACE VIEW {view.name} AS {view.query};")
+            case _:
+                self.checkout.write(f"{_MIGRATIONS}/V{self.number}__change.sql", sql.script(migration))
 
 
 @functools.cache
