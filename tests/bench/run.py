@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import Any
 
 import backfill_row
+import branch_row
 import client_rows
 import distance_row
 import drop_row
@@ -57,6 +58,8 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "new database": lambda: new_database_row.new_database(bench),
         "history commands": lambda: history_row.one_new_file(bench),
         "history database": lambda: history_row.whole_history(bench),
+        "branch indexes": lambda: branch_row.split_branch(bench, "indexes"),
+        "branch renames": lambda: branch_row.split_branch(bench, "renames"),
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),

@@ -44,11 +44,23 @@ void Schema::begin_migration(std::size_t plan, std::optional<Stage> stage) {
   stage_ = stage;
 }
 
+void Schema::share() {
+  objects_.share();
+  tables_.share();
+  indexes_.share();
+  former_indexes_.share();
+  key_tables_.share();
+  referrers_.share();
+  typed_.share();
+  routines_.share();
+  privileges_.share();
+}
+
 void Schema::add(KnownTable table) {
   const std::string key = key_of(table.name);
   objects_.try_emplace(key, Known{.kind = ObjectKind::kTable});
   for (const auto& [name, column] : table.columns) note_type(key, column);
-  tables_.emplace(key, std::move(table));
+  tables_.try_emplace(key, std::move(table));
 }
 
 void Schema::add(KnownIndex index) {
@@ -104,7 +116,7 @@ void Schema::note_readers(const Analysis& analysis) {
   const ObjectName& view = analysis.actions.front().object;
   if (!analysis.actions.front().is<op::View>()) return;
   const auto known = objects_.find(key_of(view));
-  if (known == objects_.end()) return;
+  if (known == nullptr) return;
   known->second.reads.clear();
   for (const ObjectName& name : analysis.names) {
     if (is_relation(name.kind) && !same_object(name, view)) known->second.reads.push_back(name);
@@ -147,12 +159,16 @@ void Schema::change(const Action& action) {
       },
       [&](const op::AddEnumValue&) {
         const auto known = objects_.find(key_of(action.object));
-        if (known != objects_.end() && !known->second.parts.empty()) known->second.parts.push_back(action.part);
+        if (known != nullptr && !known->second.parts.empty()) known->second.parts.push_back(action.part);
       },
       [&](const InFamily<op::ColumnType, op::DropColumn, op::SetNotNull, op::DropNotNull, op::SetDefault,
                          op::DropDefault, op::AddConstraint, op::DropConstraint, op::ValidateConstraint,
                          op::AlterRoutine, op::Grant, op::Revoke, op::RowSecurity, op::Insert> auto&) {
         alter(action);
+      },
+      [&](const op::AlterSequence& altered) {
+        if (!altered.increment.empty() && exists(action.other))
+          objects_.at(key_of(action.other)).increment = altered.increment;
       },
       [](const op::Adjust&) {},
       [](const InFamily<op::ChangeRows, op::Truncate, op::Select, op::Reindex, op::Maintenance, op::Session, op::Begin,
@@ -181,7 +197,7 @@ void Schema::inherit(const Action& action) {
   }
   // Even a new table has existing rows once another table is attached to it.
   const auto known = objects_.find(key_of(parent));
-  if (known != objects_.end() && use_of(child) != Use::kNew) known->second.perhaps = true;
+  if (known != nullptr && use_of(child) != Use::kNew) known->second.perhaps = true;
 }
 
 void Schema::disinherit(const Action& action) {
@@ -233,7 +249,7 @@ void Schema::create(const Action& action) {
   Known known{.kind = object.kind, .migration = migration_, .plan = plan_, .stage = stage_};
   known.temporary = action.temporary;
   known.perhaps = action.if_exists || replaces(action);
-  if (const auto found = objects_.find(key); found != objects_.end() && !found->second.gone) {
+  if (const auto found = objects_.find(key); found != nullptr && !found->second.gone) {
     Known& old = found->second;
     if (routine && std::ranges::find(old.parts, signature) == old.parts.end()) {  // an overload
       old.parts.push_back(signature);
@@ -250,6 +266,7 @@ void Schema::create(const Action& action) {
   if (const std::string detail = detail_of(action); !detail.empty()) objects_.insert_or_assign(key + detail, known);
   redefine(known, action);
   if (routine) known.parts = {signature};
+  if (const auto* const sequence = action.as<op::SequenceOptions>()) known.increment = sequence->increment;
   if (action.is<op::CreateDomain>()) create_domain(action, known);
   objects_.insert_or_assign(key, std::move(known));
   if (is_relation(object.kind) && object.kind != ObjectKind::kIndex) privileges_.create(object);
@@ -307,10 +324,10 @@ std::vector<KnownIndex> Schema::take_indexes(KnownTable& table, const std::strin
   const auto has_it = [&](const auto* columns) { return std::ranges::find(*columns, column) != columns->end(); };
   for (const std::string& key : std::exchange(its->keys, {})) {
     const auto found = indexes_.find(key);
-    if (found == indexes_.end() || !same_object(found->second.table, table.name)) continue;
+    if (found == nullptr || !same_object(found->second.table, table.name)) continue;
     if (std::ranges::none_of(named_by(found->second), has_it)) continue;
     table.count_index(found->second, -1);
-    taken.push_back(std::move(indexes_.extract(found).mapped()));
+    taken.push_back(std::move(indexes_.extract(key).mapped()));
   }
   return taken;
 }
@@ -351,7 +368,7 @@ void Schema::create_table(const Action& action) {
       table.add(std::move(copied));
     }
   }
-  if (const auto old = tables_.find(key_of(action.object)); old != tables_.end()) set_share(old->second, {});
+  if (const auto old = tables_.find(key_of(action.object)); old != nullptr) set_share(old->second, {});
   tables_.insert_or_assign(key_of(action.object), std::move(table));
   if (action.is<op::CreateChildTable>()) touch(action.other).children.push_back(action.object);
   for (const Action& part : migration::parts_of(action)) alter(part);
@@ -361,17 +378,16 @@ void Schema::create_table(const Action& action) {
 
 void Schema::drop(const ObjectName& object) {
   const std::string key = key_of(object);
-  if (const auto known = objects_.find(key); known != objects_.end()) {
+  if (const auto known = objects_.find(key); known != nullptr) {
     known->second.gone = true;
     known->second.body.clear();
   }
   if (!is_relation(object.kind)) return;
-  if (const auto index = indexes_.find(key); index != indexes_.end()) {
+  if (const auto index = indexes_.find(key); index != nullptr) {
     KnownTable& table = touch(index->second.table);
     table.count_index(index->second, -1);
     const auto made = objects_.find(key);
-    if (index->second.unique && !index->second.guessed &&
-        (made == objects_.end() || made->second.migration != migration_)) {
+    if (index->second.unique && !index->second.guessed && (made == nullptr || made->second.migration != migration_)) {
       table.note_dropped({.name = object.name,
                           .kind = ConstraintKind::kUnique,
                           .columns = index->second.columns,
@@ -379,7 +395,7 @@ void Schema::drop(const ObjectName& object) {
                           .check = index->second.check},
                          migration_);
     }
-    indexes_.erase(index);
+    indexes_.erase(key);
   }
   drop_referrers(object, std::nullopt);
   if (auto table = tables_.extract(key)) {
@@ -397,7 +413,7 @@ void Schema::rename(const Action& action) {
   revoked_.erase(from);
   privileges_.rename(action.object, renamed);
   Known moved{.kind = action.object.kind};
-  if (const auto known = objects_.find(from); known != objects_.end()) {
+  if (const auto known = objects_.find(from); known != nullptr) {
     if (!known->second.gone) moved = known->second;
     known->second.gone = true;
   }
@@ -409,7 +425,7 @@ void Schema::rename(const Action& action) {
       const ObjectName parent = table.mapped().parent;
       const bool as_default = detach(table.mapped());
       for (const std::string& partition : table.mapped().partitions) {
-        if (const auto one = tables_.find(partition); one != tables_.end()) one->second.parent = renamed;
+        if (const auto one = tables_.find(partition); one != nullptr) one->second.parent = renamed;
       }
       table.key() = to;
       table.mapped().name = renamed;
@@ -445,7 +461,7 @@ void Schema::retype(const ObjectName& was, const ObjectName& is) {
   if (!columns) return;
   for (auto& [key, name] : columns.mapped()) {
     const auto table = tables_.find(key);
-    KnownColumn* const column = table != tables_.end() ? look_up(table->second.columns, name) : nullptr;
+    KnownColumn* const column = table != nullptr ? look_up(table->second.columns, name) : nullptr;
     if (column == nullptr) continue;
     std::string& type = column->type;
     const ObjectName its = type_named(type);
@@ -472,7 +488,7 @@ void Schema::rename_constraint(KnownTable& table, const Action& action) {
 
 void Schema::rename_part(const Action& action) {
   const std::string& new_name = new_name_of(action);
-  if (const auto known = objects_.find(key_of(action.object)); known != objects_.end()) {  // of an enum, of a view
+  if (const auto known = objects_.find(key_of(action.object)); known != nullptr) {  // of an enum, of a view
     std::ranges::replace(known->second.parts, action.part, new_name);
     if (known->second.selected.erase(action.part) > 0) known->second.selected.insert(new_name);
   }
@@ -486,7 +502,7 @@ void Schema::rename_part(const Action& action) {
     });
   }
   const auto found = tables_.find(key_of(action.object));
-  if (found == tables_.end()) return;
+  if (found == nullptr) return;
   KnownTable& table = found->second;
   if (action.is<op::RenameConstraint>()) return rename_constraint(table, action);
   if (auto column = table.columns.extract(action.part)) {
@@ -569,7 +585,7 @@ void Schema::attach(const ObjectName& partition, const ObjectName& parent, bool 
 void Schema::set_share(KnownTable& partition, KnownTable::ColumnUses share) {
   const auto parent = tables_.find(key_of(partition.parent));
   const KnownTable::ColumnUses old = std::exchange(partition.in_parent, {});
-  if (parent == tables_.end() || !parent->second.partitions.contains(key_of(partition.name))) return;
+  if (parent == nullptr || !parent->second.partitions.contains(key_of(partition.name))) return;
   const auto add = [&](const KnownTable::ColumnUses& uses, int times) {
     for (const auto& [column, use] : uses) {
       KnownTable::ColumnUse& sum = parent->second.in_partitions[column];
@@ -585,14 +601,14 @@ void Schema::set_share(KnownTable& partition, KnownTable::ColumnUses share) {
 
 void Schema::recount(const ObjectName& table) {
   const auto found = tables_.find(key_of(table));
-  if (found == tables_.end() || found->second.parent.name.empty()) return;
+  if (found == nullptr || found->second.parent.name.empty()) return;
   set_share(found->second, found->second.column_uses());
 }
 
 bool Schema::detach(KnownTable& partition) {
   set_share(partition, {});
   const auto parent = tables_.find(key_of(std::exchange(partition.parent, {})));
-  if (parent == tables_.end()) return false;
+  if (parent == nullptr) return false;
   parent->second.partitions.erase(key_of(partition.name));
   const bool was_default = parent->second.default_partition == key_of(partition.name);
   if (was_default) parent->second.default_partition.clear();
@@ -622,7 +638,7 @@ void Schema::alter_table(const Action& action) {
 void Schema::alter_column(const Action& action) {
   const std::string key = key_of(action.object);
   const auto table = tables_.find(key);
-  KnownColumn* const known = table != tables_.end() ? look_up(table->second.columns, action.part) : nullptr;
+  KnownColumn* const known = table != nullptr ? look_up(table->second.columns, action.part) : nullptr;
   if (action.is<op::SetNotNull>() || (known == nullptr && action.is<op::DropDefault>())) {
     touch(action.object).omittable.erase(action.part);
   }
@@ -659,7 +675,7 @@ void Schema::add_column(const Action& action, const op::AddColumn& column) {
   const Known* made = find(key_of(object));
   added.perhaps = action.if_exists && (!table.whole || (made != nullptr && made->perhaps));
   if (column.serial || column.identity) {
-    Action sequence(op::CreateOther{},
+    Action sequence(op::CreateOther{{}, {column.serial ? "1" : ""}},
                     {ObjectKind::kSequence, object.schema, servers_name({object.name, action.part, "seq"})});
     sequence.if_exists = true;  // where that name is taken, the server chooses another one
     create(sequence);

@@ -84,19 +84,19 @@ std::vector<Dependent> Schema::dependents_of(const ObjectName& name, const std::
     if (order != 0 && one.uses(name, column)) by_order.emplace(order, std::move(one));
   };
   std::set<std::string> tables{key};
-  if (const auto found = referrers_.find(key); found != referrers_.end()) {
+  if (const auto found = referrers_.find(key); found != nullptr) {
     if (const auto* const others = look_up(found->second, column)) tables.insert(others->begin(), others->end());
   }
   for (const std::string& one : tables) {
     const auto table = tables_.find(one);
-    if (table == tables_.end()) continue;
+    if (table == nullptr) continue;
     for (const auto& [listed, constraint] : table->second.constraints)
       note(constraint.definition.order, as_dependent(table->second, constraint));
   }
   const KnownTable* table = find_table(name);
   if (const auto* const indexes = table != nullptr ? look_up(table->indexed, column) : nullptr) {
     for (const std::string& one : indexes->keys) {
-      if (const auto index = indexes_.find(one); index != indexes_.end())
+      if (const auto index = indexes_.find(one); index != nullptr)
         note(index->second.order, as_dependent(index->second));
     }
   }
@@ -110,8 +110,7 @@ std::optional<Dependent> Schema::dependent(const ObjectName& name, const std::st
   if (table == nullptr) return std::nullopt;
   if (const KnownConstraint* constraint = table->defined(called)) return as_dependent(*table, *constraint);
   const auto index = indexes_.find(key_of_index(name, called));
-  if (index == indexes_.end() || index->second.order == 0 || !same_object(index->second.table, name))
-    return std::nullopt;
+  if (index == nullptr || index->second.order == 0 || !same_object(index->second.table, name)) return std::nullopt;
   return as_dependent(index->second);
 }
 
@@ -120,7 +119,7 @@ std::optional<Dependent> Schema::dependent(const ObjectName& name, const std::st
 void Schema::add_definition(const Action& action) {
   if (const auto* const created = action.as<op::CreateIndex>()) {
     const auto index = indexes_.find(key_of(action.object));
-    if (index == indexes_.end()) return;
+    if (index == nullptr) return;
     index->second.included = created->included;
     index->second.order = ++definitions_;
     index->second.body = created->body;
@@ -134,16 +133,16 @@ void Schema::add_definition(const Action& action) {
 }
 
 void Schema::prefer_definitions_of(const Schema& directory) {
-  for (auto& [key, index] : indexes_) {
+  for (auto& [key, index] : indexes_.all()) {
     if (index.order == 0) continue;
     index.order += directory.definitions_;
     const auto found = directory.indexes_.find(key);
-    if (found == directory.indexes_.end()) continue;
+    if (found == nullptr) continue;
     const KnownIndex& written = found->second;
     if (written.order == 0 || !is_on_same_columns(as_dependent(written), as_dependent(index))) continue;
     std::tie(index.order, index.table, index.body) = std::tie(written.order, written.table, written.body);
   }
-  for (auto& [key, table] : tables_) {
+  for (auto& [key, table] : tables_.all()) {
     const KnownTable* theirs = directory.find_table(table.name);
     for (auto& [listed, constraint] : table.constraints) {
       KnownConstraint::Definition& own = constraint.definition;
@@ -210,14 +209,14 @@ void Schema::enlist(KnownTable& table, const KnownConstraint& constraint) {
 void Schema::change_referrers(const ObjectName& target, const std::optional<std::string>& column,
                               const std::function<void(KnownConstraint&)>& change) {
   const auto found = referrers_.find(key_of(target));
-  if (found == referrers_.end()) return;
+  if (found == nullptr) return;
   std::set<std::string> tables;  // taken out, because enlist() enters those again that still refer to it
   for (auto& [its, keys] : found->second) {
     if (!column || its == *column) tables.merge(std::exchange(keys, {}));
   }
   for (const std::string& key : tables) {
     const auto table = tables_.find(key);
-    if (table == tables_.end()) continue;
+    if (table == nullptr) continue;
     for (auto& [listed, constraint] : table->second.constraints) {
       if (!same_object(constraint.definition.target, target)) continue;
       if (!column || has_target_column(constraint.definition, *column)) change(constraint);
@@ -240,10 +239,10 @@ void Schema::rename_definition(KnownTable& table, const std::string& from, const
 // REQUIRES: a table has its new name already.
 void Schema::rename_in_definitions(const ObjectName& from, const ObjectName& to) {
   if (const auto key = key_tables_.extract(key_of(from))) {
-    if (const auto table = tables_.find(key.mapped()); table != tables_.end())
+    if (const auto table = tables_.find(key.mapped()); table != nullptr)
       rename_definition(table->second, from.name, to.name);
   }
-  if (const auto table = tables_.find(key_of(to)); table != tables_.end()) {
+  if (const auto table = tables_.find(key_of(to)); table != nullptr) {
     for (auto& [listed, constraint] : table->second.constraints) {
       constraint.definition.schema = to.schema;
       enlist(table->second, constraint);

@@ -89,7 +89,7 @@ void Privileges::rename(const ObjectName& from, const ObjectName& to) {
 const Privileges::Record& Privileges::record(const std::string& key) const {
   static const Record kNone{};
   const auto found = records_.find(key);
-  return found != records_.end() ? found->second : kNone;
+  return found != nullptr ? found->second : kNone;
 }
 
 bool Privileges::knows(const ObjectName& object) const { return records_.contains(record_key(object)); }

@@ -11,6 +11,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "migration/schema/shared_map.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy::migration {
@@ -38,6 +39,7 @@ class Privileges {
 
   // Whether the set has the privilege itself, or the one on the whole table or on all signatures.
   static bool covers(const Set& set, const std::string& privilege);
+  void share() { records_.share(); }  // see Schema
 
  private:
   struct Change {
@@ -52,9 +54,9 @@ class Privileges {
 
   [[nodiscard]] const Record& record(const std::string& key) const;  // empty if there is none
 
-  std::unordered_map<std::string, Record> records_;  // of objects, and of all objects of a kind in a schema
-  std::unordered_map<std::string, Set> in_schema_;   // everything ever granted there, by kind, schema and role
-  std::map<std::string, Set> defaults_;              // by role
+  SharedMap<Record> records_;                       // of objects, and of all objects of a kind in a schema
+  std::unordered_map<std::string, Set> in_schema_;  // everything ever granted there, by kind, schema and role
+  std::map<std::string, Set> defaults_;             // by role
   std::size_t clock_ = 0;
 };
 

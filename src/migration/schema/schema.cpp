@@ -21,12 +21,12 @@ std::string Schema::detail_of(const Action& action) {
 
 const Schema::Known* Schema::find(const std::string& key) const {
   const auto found = objects_.find(key);
-  return found != objects_.end() && !found->second.gone ? &found->second : nullptr;
+  return found != nullptr && !found->second.gone ? &found->second : nullptr;
 }
 
 const KnownTable* Schema::find_table(const ObjectName& name) const {
   const auto found = tables_.find(key_of(name));
-  return found != tables_.end() ? &found->second : nullptr;
+  return found != nullptr ? &found->second : nullptr;
 }
 
 const KnownTable* Schema::table(const ObjectName& name) const {
@@ -46,7 +46,7 @@ const KnownConstraint* Schema::constraint(const ObjectName& name, std::string_vi
 
 const KnownIndex* Schema::index(const ObjectName& name) const {
   const auto found = indexes_.find(key_of(name));
-  return found != indexes_.end() && !found->second.guessed ? &found->second : nullptr;
+  return found != nullptr && !found->second.guessed ? &found->second : nullptr;
 }
 
 const KnownIndex* Schema::index_taken_by(const Action& action) const {
@@ -57,7 +57,7 @@ const KnownIndex* Schema::index_taken_by(const Action& action) const {
 
 const KnownIndex* Schema::former_index(const ObjectName& name) const {
   const auto found = former_indexes_.find(key_of(name));
-  return found != former_indexes_.end() ? &found->second : nullptr;
+  return found != nullptr ? &found->second : nullptr;
 }
 
 std::vector<const KnownTable*> Schema::partitions_of(const ObjectName& name) const {
@@ -65,7 +65,7 @@ std::vector<const KnownTable*> Schema::partitions_of(const ObjectName& name) con
   const KnownTable* parent = find_table(name);
   if (parent == nullptr) return found;
   for (const std::string& key : parent->partitions) {
-    if (const auto one = tables_.find(key); one != tables_.end()) found.push_back(&one->second);
+    if (const auto one = tables_.find(key); one != nullptr) found.push_back(&one->second);
   }
   return found;
 }
@@ -81,9 +81,13 @@ const KnownConstraint* Schema::primary_key_of(const ObjectName& name) const {
 std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreign_keys_to(
     const ObjectName& name) const {
   std::vector<std::pair<const KnownTable*, const KnownConstraint*>> found;
-  for (const auto& [key, referring] : tables_) {
-    for (const auto& [its_name, one] : referring.constraints) {
-      if (one.kind == ConstraintKind::kForeignKey && same_object(one.other, name)) found.emplace_back(&referring, &one);
+  const auto refers = [&](const auto& one) {
+    return one.second.kind == ConstraintKind::kForeignKey && same_object(one.second.other, name);
+  };
+  const auto has_one = [&](const KnownTable& table) { return std::ranges::any_of(table.constraints, refers); };
+  for (const KnownTable* referring : tables_.where(has_one)) {
+    for (const auto& one : referring->constraints) {
+      if (refers(one)) found.emplace_back(referring, &one.second);
     }
   }
   std::ranges::sort(found, {}, [](const auto& pair) { return std::tie(pair.first->name, pair.second->name); });
@@ -92,9 +96,11 @@ std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreig
 
 std::vector<std::pair<const KnownTable*, const KnownColumn*>> Schema::columns_of_type(const ObjectName& type) const {
   std::vector<std::pair<const KnownTable*, const KnownColumn*>> found;
-  for (const auto& [key, table] : tables_) {
-    for (const auto& [name, column] : table.columns) {
-      if (same_object(type_named(column.type), type)) found.emplace_back(&table, &column);
+  const auto has_type = [&](const auto& one) { return same_object(type_named(one.second.type), type); };
+  const auto has_one = [&](const KnownTable& table) { return std::ranges::any_of(table.columns, has_type); };
+  for (const KnownTable* table : tables_.where(has_one)) {
+    for (const auto& one : table->columns) {
+      if (has_type(one)) found.emplace_back(table, &one.second);
     }
   }
   return found;
@@ -102,8 +108,8 @@ std::vector<std::pair<const KnownTable*, const KnownColumn*>> Schema::columns_of
 
 const KnownTable* Schema::default_partition_of(const ObjectName& name) const {
   const KnownTable* parent = find_table(name);
-  const auto found = parent != nullptr ? tables_.find(parent->default_partition) : tables_.end();
-  return found != tables_.end() ? &found->second : nullptr;
+  const auto found = parent != nullptr ? tables_.find(parent->default_partition) : nullptr;
+  return found != nullptr ? &found->second : nullptr;
 }
 
 KnownTable::ColumnUse Schema::use_in_partitions(const ObjectName& name, std::string_view column) const {
@@ -120,7 +126,7 @@ bool Schema::has_index_like(const KnownTable& table, const op::CreateIndex& crea
   if (its == nullptr || std::ranges::find(created.columns, "") != created.columns.end()) return false;
   return std::ranges::any_of(its->keys, [&](const std::string& key) {
     const auto found = indexes_.find(key);
-    if (found == indexes_.end() || found->second.guessed) return false;
+    if (found == nullptr || found->second.guessed) return false;
     const KnownIndex& one = found->second;
     return same_object(one.table, table.name) && one.columns == created.columns && one.check == created.check &&
            one.method == created.method && one.included.size() == created.included.size() &&
@@ -150,7 +156,7 @@ std::optional<bool> Schema::is_omittable(const ObjectName& name, std::string_vie
 const std::map<std::string, Routine>& Schema::overloads_of(const ObjectName& routine) const {
   static const std::map<std::string, Routine> kNoOverloads;
   const auto found = routines_.find(key_of(routine));
-  return found != routines_.end() ? found->second : kNoOverloads;
+  return found != nullptr ? found->second : kNoOverloads;
 }
 
 const Routine* Schema::routine(const Action& action) const {
@@ -189,7 +195,7 @@ bool Schema::is_constrained(const ObjectName& name, std::string_view column) con
   const auto* const indexes = look_up(found->indexed, column);
   return indexes != nullptr && std::ranges::any_of(indexes->keys, [&](const std::string& key) {
            const auto index = indexes_.find(key);
-           return index != indexes_.end() && index->second.unique;
+           return index != nullptr && index->second.unique;
          });
 }
 
@@ -285,6 +291,11 @@ const std::vector<std::string>* Schema::parts_of(const ObjectName& object) const
   return known != nullptr && !known->parts.empty() ? &known->parts : nullptr;
 }
 
+std::string Schema::increment_of(const ObjectName& sequence) const {
+  const Known* known = find(key_of(sequence));
+  return known != nullptr ? known->increment : "";
+}
+
 std::set<std::string> Schema::expand(const op::Selection& selection) const {
   std::set<std::string> columns(selection.named.begin(), selection.named.end());
   for (const ObjectName& relation : selection.all_of) {
@@ -302,8 +313,8 @@ std::set<std::string> Schema::expand(const op::Selection& selection) const {
 
 std::optional<ViewChange> Schema::view_change(const Action& created) const {
   const auto* const view = created.as<op::View>();
-  const auto old = view != nullptr ? objects_.find(key_of(created.object)) : objects_.end();
-  if (old == objects_.end() || !old->second.gone) return std::nullopt;
+  const auto old = view != nullptr ? objects_.find(key_of(created.object)) : nullptr;
+  if (old == nullptr || !old->second.gone) return std::nullopt;
   const std::set<std::string>& before = old->second.selected;
   const std::set<std::string> after = expand(view->selection);
   if (before.empty() || after.empty()) return std::nullopt;
@@ -322,7 +333,7 @@ bool Schema::exists(const ObjectName& object) const { return !object.name.empty(
 
 bool Schema::was_dropped(const ObjectName& object) const {
   const auto found = objects_.find(key_of(object));
-  return found != objects_.end() && found->second.gone;
+  return found != nullptr && found->second.gone;
 }
 
 ObjectKind Schema::kind_of(const ObjectName& object) const {
@@ -344,7 +355,7 @@ bool Schema::may_exist(const Action& dropped) const {
   // Ownership is not tracked across a rename of the object or its table.
   const auto was_renamed = [&](const ObjectName& name) {
     const auto known = objects_.find(key_of(name));
-    return known != objects_.end() && known->second.renamed_in != 0;
+    return known != nullptr && known->second.renamed_in != 0;
   };
   return was_renamed(dropped.object) || was_renamed(dropped.on);
 }

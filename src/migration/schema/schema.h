@@ -23,6 +23,7 @@
 #include "migration/schema/names.h"
 #include "migration/schema/privileges.h"
 #include "migration/schema/routine.h"
+#include "migration/schema/shared_map.h"
 #include "migration/schema/triggers.h"
 #include "migration/sql/analysis.h"
 
@@ -56,6 +57,9 @@ class Schema {
   // Visits the actions in_order(), with those of a known routine in place of its call, which is then `outer`.
   void for_each_effect(const Analysis& analysis,
                        const std::function<void(const Action& action, const Action& outer)>& visit) const;
+
+  // Makes later copies cheap (shared_map.h). Linear in the size of the schema, and invalidates pointers into it.
+  void share();
 
   // Adds objects from the catalog. Never replaces what apply() recorded.
   void add(KnownTable table);
@@ -142,6 +146,7 @@ class Schema {
   [[nodiscard]] bool is_revoked(const Action& revoke) const;
   // The columns of a view, the values of an enum; nullptr: not known.
   [[nodiscard]] const std::vector<std::string>* parts_of(const ObjectName& object) const;
+  [[nodiscard]] std::string increment_of(const ObjectName& sequence) const;  // empty if it is not known
   // For an action that creates a view under the name of a dropped one; nullopt if the columns of either are not known.
   [[nodiscard]] std::optional<ViewChange> view_change(const Action& created) const;
 
@@ -206,6 +211,7 @@ class Schema {
     std::set<std::string> selected = {};  // a view's columns, with each * expanded; empty if they are not known
     std::string type = {};                // a domain's base type
     std::vector<ObjectName> reads = {};
+    std::string increment = {};
   };
 
   // What distinguishes objects of the same name, if the statement has it: a routine's signature or a trigger's table.
@@ -259,21 +265,21 @@ class Schema {
   void rename_definition(KnownTable& table, const std::string& from, const std::string& to);
   void rename_in_definitions(const ObjectName& from, const ObjectName& to);
 
-  std::unordered_map<std::string, Known> objects_;      // by key_of(); routines also by signature
-  std::unordered_map<std::string, KnownTable> tables_;  // and domains, for their constraints
-  std::unordered_map<std::string, KnownIndex> indexes_;
-  std::unordered_map<std::string, KnownIndex> former_indexes_;
+  SharedMap<Known> objects_;      // by key_of(); routines also by signature
+  SharedMap<KnownTable> tables_;  // and domains, for their constraints
+  SharedMap<KnownIndex> indexes_;
+  SharedMap<KnownIndex> former_indexes_;
   // These two lead to definitions, and may have outdated entries. All names but those of columns are by key_of().
-  std::unordered_map<std::string, std::string> key_tables_;  // a key's index -> its table
+  SharedMap<std::string> key_tables_;  // a key's index -> its table
   // A definition's target -> its column, or "" if none is known -> the tables that have such a definition.
-  std::unordered_map<std::string, std::map<std::string, std::set<std::string>, std::less<>>> referrers_;
+  SharedMap<std::map<std::string, std::set<std::string>, std::less<>>> referrers_;
   std::size_t definitions_ = 0;  // the highest order
   // Columns of user-defined types: type name -> table key and column.
-  std::unordered_map<std::string, std::vector<std::pair<std::string, std::string>>> typed_;
+  SharedMap<std::vector<std::pair<std::string, std::string>>> typed_;
   std::set<std::string, std::less<>> domains_;  // those with constraints
   // By routine: the signatures and roles whose EXECUTE was revoked.
   std::map<std::string, std::set<std::pair<std::string, std::string>>> revoked_;
-  std::unordered_map<std::string, std::map<std::string, Routine>> routines_;  // by key_of() and signature
+  SharedMap<std::map<std::string, Routine>> routines_;  // by key_of() and signature
   Privileges privileges_;
   KnownTriggers triggers_;
   Attachments attachments_;

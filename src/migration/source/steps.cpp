@@ -63,7 +63,10 @@ std::vector<Migration> with_steps(std::vector<Migration> written, const std::vec
   for (const RecordedId& row : history) {
     if (const StepId id{std::string(row.id)}; is_later_step(id)) ran_as_written.erase(migration_id(id));
   }
+  std::size_t steps = 0;
+  for (const Migration& one : written) steps += one.steps_file ? one.steps_file->steps.size() : 0;
   std::vector<Migration> directory;
+  directory.reserve(written.size() + steps);
   std::map<StepId, std::size_t, IdOrder> step_counts;
   for (Migration& migration : written) {
     depend_on_steps(migration, step_counts);

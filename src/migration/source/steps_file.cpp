@@ -35,6 +35,7 @@ constexpr std::string_view kStepsReverse = "-- Reverse: ";
 constexpr std::string_view kStepsDecided = "-- Decided: ";
 constexpr std::string_view kStepsReleasedWith = "-- Released with: ";
 constexpr std::string_view kTablesAfter = " after ";
+constexpr std::string_view kTablesWith = " with ";
 constexpr std::string_view kTablesOfDatabase = " and a database";
 constexpr std::string_view kStepMarker = "-- syzygy:step ";
 constexpr std::string_view kUndoMarker = "-- syzygy:undo";
@@ -74,9 +75,12 @@ StepsFormat format_of_steps(std::string_view bytes) {
 std::optional<StepsBinding> binding_in(std::string_view header) {
   const std::string_view line = trimmed(rest_of_line(header, kStepsTables));
   if (line.find(kTablesAfter) != StepsBinding::kDigits) return std::nullopt;
-  return StepsBinding{std::string(line.substr(0, StepsBinding::kDigits)),
-                      std::string(line.substr(StepsBinding::kDigits + kTablesAfter.size(), StepsBinding::kDigits)),
-                      line.ends_with(kTablesOfDatabase)};
+  const auto digest_after = [&](std::string_view word) {
+    const std::size_t at = line.find(word);
+    return std::string(at == std::string_view::npos ? "" : line.substr(at + word.size(), StepsBinding::kDigits));
+  };
+  return StepsBinding{std::string(line.substr(0, StepsBinding::kDigits)), digest_after(kTablesAfter),
+                      line.ends_with(kTablesOfDatabase), digest_after(kTablesWith)};
 }
 
 std::vector<std::string> words_in_header(std::string_view header, std::string_view prefix) {
@@ -362,6 +366,7 @@ std::string words_of(const GeneratedStep& step) {
 std::string with_binding(std::string text, const StepsBinding& binding) {
   return with_header_line(std::move(text), kStepsTables,
                           binding.tables + std::string(kTablesAfter) + binding.earlier +
+                              (binding.companions.empty() ? "" : std::string(kTablesWith) + binding.companions) +
                               std::string(binding.used_database ? kTablesOfDatabase : ""));
 }
 

@@ -40,13 +40,14 @@ struct GeneratedStep {
 // The tables that the steps were written for (rewrite/write/steps_binding.h). It is a comment in the header, which
 // released clients ignore and no step's checksum covers:
 //
-//   -- Tables: DIGEST after DIGEST [and a database]
+//   -- Tables: DIGEST after DIGEST [with DIGEST] [and a database]
 struct StepsBinding {
   static constexpr std::size_t kDigits = 12;
 
-  std::string tables;          // of the facts about them
-  std::string earlier;         // of the texts of all earlier migrations
-  bool used_database = false;  // split has also read a catalog
+  std::string tables;           // of the facts about them
+  std::string earlier;          // of the texts of all earlier migrations
+  bool used_database = false;   // split has also read a catalog
+  std::string companions = {};  // of the migrations in StepsFile::released_with; 0.4.0 wrote none
 };
 
 struct StepsFile {

@@ -10,6 +10,13 @@ const std::string kAbsent;
 
 }  // namespace
 
+Operation::Operation() = default;
+Operation::Operation(const Operation&) = default;
+Operation::Operation(Operation&&) noexcept = default;
+Operation& Operation::operator=(const Operation&) = default;
+Operation& Operation::operator=(Operation&&) noexcept = default;
+Operation::~Operation() = default;
+
 Action::Action() = default;
 Action::Action(Operation what, ObjectName of) : operation(std::move(what)), object(std::move(of)) {}
 Action::Action(const Action&) = default;

@@ -71,7 +71,7 @@ struct Action {
     return kMatches[one.index()];
   }
   template <class Kind, class Alternative>
-  static const Kind* held([[maybe_unused]] const Operation& one) {
+  static const Kind* held([[maybe_unused]] const OperationKinds& one) {
     if constexpr (std::is_base_of_v<Kind, Alternative>) return std::get_if<Alternative>(&one);
     return nullptr;
   }

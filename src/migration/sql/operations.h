@@ -1,7 +1,7 @@
 // operations.h - a type for each kind of thing that a statement can do. action.h combines one with its object.
 //
 // Related kinds share a base: a family such as Create, or a set of fields such as Constraint. To add a kind, list it in
-// Operation. effects/ then fails to compile until it says what the kind does. Value types.
+// OperationKinds. effects/ then fails to compile until it says what the kind does. Value types.
 #pragma once
 
 #include <cstdint>
@@ -61,6 +61,12 @@ struct Overload {
   std::string signature;  // of a routine: "(int4,text)"; empty for other objects, or if the statement omits it
 
   bool operator==(const Overload&) const = default;
+};
+
+struct SequenceOptions {
+  std::string increment = {};  // in decimal; empty for other objects, or if the statement leaves it as it is
+
+  bool operator==(const SequenceOptions&) const = default;
 };
 
 struct Query {
@@ -211,7 +217,10 @@ struct CreateEnum : Create {
   bool operator==(const CreateEnum&) const = default;
 };
 
-struct CreateOther : Create {};  // a schema, sequence, role, extension ...
+// A schema, sequence, role, extension ...
+struct CreateOther : Create, SequenceOptions {
+  bool operator==(const CreateOther&) const = default;
+};
 
 // --- Dropping and renaming objects
 
@@ -345,7 +354,7 @@ struct NoInherit : Detach {};
 
 struct Adjust : NoFields {};
 
-struct AlterRelation : Adjust {
+struct AlterRelation : Adjust, SequenceOptions {
   enum class Property : std::uint8_t {
     kTablespace,
     kLogged,
@@ -376,7 +385,10 @@ struct AlterRoutine : Adjust, Overload {
   bool operator==(const AlterRoutine&) const = default;
 };
 
-struct AlterSequence : Adjust {};  // Action::other
+// The sequence is Action::other.
+struct AlterSequence : Adjust, SequenceOptions {
+  bool operator==(const AlterSequence&) const = default;
+};
 
 struct CommentOnColumn : Adjust {
   std::string column;  // of Action::other
@@ -588,7 +600,7 @@ struct Unknown {
 
 }  // namespace op
 
-using Operation = std::variant<
+using OperationKinds = std::variant<
     op::Unknown, op::CreateTable, op::CreateTableLike, op::CreateChildTable, op::CreatePartition, op::CreateTableAs,
     op::SelectInto, op::CreateView, op::CreateMaterializedView, op::CreateIndex, op::CreateRoutine, op::CreateTrigger,
     op::CreatePolicy, op::CreateDomain, op::CreateEnum, op::CreateOther, op::Drop, op::DropOwned, op::RenameObject,
@@ -602,5 +614,16 @@ using Operation = std::variant<
     op::Reindex, op::VacuumFull, op::Cluster, op::Refresh, op::OtherMaintenance, op::Set, op::ResetAll, op::Lock,
     op::OtherSession, op::Begin, op::Commit, op::Rollback, op::Savepoint, op::Call, op::HiddenCode, op::ToggleTriggers,
     op::CreateRule, op::AlterPolicy, op::ChangeEventTrigger>;
+
+// Its special members are in action.cpp, because those of so large a variant are slow to compile.
+struct Operation : OperationKinds {
+  using OperationKinds::OperationKinds;
+  Operation();
+  Operation(const Operation&);
+  Operation(Operation&&) noexcept;
+  Operation& operator=(const Operation&);
+  Operation& operator=(Operation&&) noexcept;
+  ~Operation();
+};
 
 }  // namespace syzygy::migration

@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/shell.h"
+#include "migration/rewrite/choose/unreleased.h"
 #include "migration/rewrite/write/steps_binding.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
+#include "migration/source/checkpoints.h"
 #include "migration/source/steps.h"
 #include "workflow/check/merged_directory.h"
 #include "workflow/pending/steps_checks.h"
@@ -85,12 +87,16 @@ migration::Diagnostic stale_diagnostic(const migration::StepsFile& file, const s
 
 // Whether the steps take for unused what an earlier migration creates, although that has since been merged or changed.
 bool relies_on_other_branch(const Config& config, const BranchFiles& files, const migration::Listing& listing,
-                            const std::vector<Migration>& written, const Migration& one) {
+                            const std::vector<Migration>& written, const Migration& one,
+                            migration::Checkpoints<migration::Schema>& released) {
   if (!has_current_steps(one) || one.steps_file->released_with == 0) return false;
   const std::optional<migration::StepsBinding>& binding = one.steps_file->binding;
-  return files.added.contains(migration::name_in(listing, one.up)) &&
-         (added_before(files, listing, written, one) < one.steps_file->released_with || !binding ||
-          binding->earlier != migration::binding_of(dialect_of(config), written, one).earlier);
+  const std::size_t count = one.steps_file->released_with;
+  if (!files.added.contains(migration::name_in(listing, one.up))) return false;
+  if (added_before(files, listing, written, one) < count || !binding) return true;
+  return binding->earlier != migration::digest_of_earlier(written, one) &&
+         binding->companions !=
+             migration::digest_of_unreleased({written.data(), &one}, count, verdict_options(config).stages, released);
 }
 
 }  // namespace
@@ -108,8 +114,9 @@ Result<std::set<std::string>> stale_on_branch(const Config& config, const std::s
   auto stale = SYZYGY_TRY(stale_merged(config, base, files, listing, written));
   const auto is_own = [&](const Migration& one) { return has_branch_steps(config, files, one); };
   stale.merge(migration::with_stale_steps(dialect_of(config), written, is_own));
+  migration::Checkpoints<migration::Schema> released;
   for (const Migration& one : written) {
-    if (relies_on_other_branch(config, files, listing, written, one)) stale.insert(one.up.path);
+    if (relies_on_other_branch(config, files, listing, written, one, released)) stale.insert(one.up.path);
   }
   return stale;
 }

@@ -7,7 +7,7 @@
 
 #include "base/utf8.h"
 #include "migration/source/steps.h"
-#include "workflow/edit/split_drafts.h"
+#include "workflow/edit/split_directory.h"
 #include "workflow/project.h"
 
 namespace syzygy::workflow {

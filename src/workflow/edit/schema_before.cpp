@@ -1,6 +1,8 @@
 #include "workflow/edit/schema_before.h"
 
+#include <algorithm>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "migration/schema/replay.h"
@@ -42,10 +44,30 @@ migration::Schema sqlite_before(const std::vector<migration::Migration>& migrati
   return schema;
 }
 
+void add_repeatables(const std::vector<migration::Migration>& migrations,
+                     const std::optional<EarlierRepeatables>& repeatables, migration::Schema& schema) {
+  constexpr auto kDialect = migration::Dialect::kPostgres;
+  for (const migration::Migration& one : repeatables ? repeatables->texts : migrations) {
+    if (!one.repeatable) continue;
+    const auto statements = migration::statements_of(kDialect, one.up).value_or(std::vector<migration::Statement>{});
+    const auto analyses = migration::analyses_of(kDialect, statements, schema, one.schema);
+    schema.begin_migration();
+    for (std::size_t i = 0; i < analyses.size(); ++i) {
+      if (repeatables) {
+        schema.apply(statements[i].text, analyses[i]);
+      } else {
+        schema.apply(analyses[i]);
+      }
+    }
+  }
+}
+
 }  // namespace
 
 Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
-                                   const migration::Migration& migration) {
+                                   const migration::Migration& migration,
+                                   migration::Checkpoints<migration::Schema>& checkpoints,
+                                   const std::optional<EarlierRepeatables>& repeatables) {
   const Config& config = context.config;
   const migration::Dialect dialect = dialect_of(config);
   SchemaBefore before;
@@ -78,10 +100,23 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
     before.directory = sqlite_before(migrations, migration, before.effects);
     return before;
   }
-  for (const migration::Migration* one = migrations.data(); one != &migration; ++one) {
-    const std::vector<migration::Analysis> analyses =
-        migration::replay_with_attachments(migration::statements_of(dialect, one->up), before.directory, one->schema);
-    if (!before.database || is_applied(*one)) continue;
+  const auto replay = [&](const migration::Migration& one, migration::Schema& schema) {
+    return migration::replay_with_attachments(migration::statements_of(dialect, one.up), schema, one.schema);
+  };
+  // From here on, the database's schema must follow.
+  const migration::Migration* first_lacking =
+      before.database ? std::find_if_not(migrations.data(), &migration, is_applied) : &migration;
+  const migration::Migration* first_of_branch =
+      repeatables && !repeatables->texts.empty() ? migrations.data() + repeatables->position : &migration;
+  const std::span common(migrations.data(), std::min(first_lacking, first_of_branch));
+  before.directory = checkpoints.after(common, [&](migration::Schema& schema, std::size_t from) {
+    for (const migration::Migration& one : common.subspan(from)) replay(one, schema);
+  });
+  for (const migration::Migration& one : std::span(migrations).subspan(common.size())) {
+    if (&one == first_of_branch) add_repeatables(migrations, repeatables, before.directory);
+    if (&one == &migration) break;
+    const std::vector<migration::Analysis> analyses = replay(one, before.directory);
+    if (!before.database || is_applied(one)) continue;
     before.is_settled = before.is_settled && leaves_obstacles(analyses);
     before.database->begin_migration();
     for (const migration::Analysis& analysis : analyses) before.database->apply(analysis);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "migration/schema/schema.h"
+#include "migration/source/checkpoints.h"
 #include "migration/source/source.h"
 #include "workflow/context.h"
 
@@ -17,9 +18,18 @@ struct SchemaBefore {
   std::vector<migration::Analysis> effects;   // of the migration itself, for SQLite
 };
 
+// The repeatable migrations of a branch's base, which sort last but have run before the branch.
+struct EarlierRepeatables {
+  std::vector<migration::Migration> texts;
+  std::size_t position = 0;  // of the branch's first migration
+};
+
+// Without `repeatables`, the directory's own show which objects may exist, but not what those depend on.
 // REQUIRES: `migration` is an element of `migrations`. Errors: those of the database; SPLIT_REFUSED if that has applied
 // the migration.
 Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
-                                   const migration::Migration& migration);
+                                   const migration::Migration& migration,
+                                   migration::Checkpoints<migration::Schema>& checkpoints,
+                                   const std::optional<EarlierRepeatables>& repeatables);
 
 }  // namespace syzygy::workflow

@@ -11,11 +11,13 @@
 #include "base/shell.h"
 #include "migration/rewrite/sql/reverse_expressions.h"
 #include "migration/rewrite/write/steps_binding.h"
+#include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis_cache.h"
 #include "migration/sql/keywords.h"
 #include "workflow/check/git.h"
+#include "workflow/check/repeatable_checks.h"
 #include "workflow/check/stale_steps.h"
 #include "workflow/database_access.h"
 #include "workflow/edit/branch_migrations.h"
@@ -28,10 +30,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t kBranchMigrationsMax = 200;  // each one replays the directory
+constexpr std::size_t kBranchMigrationsMax = 200;  // each one replays the others
 
 // The migration whose up script, down script or steps are in this file.
-migration::Migration* migration_in(std::vector<migration::Migration>& migrations, const fs::path& file) {
+const migration::Migration* migration_in(const std::vector<migration::Migration>& migrations, const fs::path& file) {
+  for (const migration::Migration& one : migrations) {
+    if (one.up.path == file.native()) return &one;  // without a system call for each migration
+  }
   std::error_code error;
   const auto same = [&](const std::string& path) { return fs::equivalent(path, file, error) && !error; };
   const auto found = std::ranges::find_if(migrations, [&](const migration::Migration& migration) {
@@ -81,7 +86,7 @@ std::string command_before(const migration::Diagnostic& refusal, const std::stri
 class Splits {
  public:
   Splits(const Context& context, const SplitRequest& args, const AnswersByFile& own_answers, migration::Listing listing)
-      : context_(context), args_(args), own_answers_(own_answers), listing_(std::move(listing)) {}
+      : context_(context), args_(args), own_answers_(own_answers), directory_(config_, std::move(listing)) {}
 
   Attempt<SplitFiles> split_file() && {
     SYZYGY_TRY(add(args_.file));
@@ -93,7 +98,9 @@ class Splits {
     is_branch_ = true;
     BranchFiles branch = SYZYGY_TRY(or_exit(kExitUsage, Result<BranchFiles>(branch_)));
     for (const MovedSteps& move : steps_left_behind(config_, listing_, branch)) {
-      keep_file({move.to, std::move(listing_.others.extract(move.from).mapped()), false, {}});
+      migration::LaidFile moved{move.to, directory_.take_other(move.from), false, {}};
+      directory_.add(moved);
+      keep_file(std::move(moved));
       result_.obsolete.push_back((listing_.path / move.from).string());
       branch.added.insert(move.to);
     }
@@ -107,6 +114,7 @@ class Splits {
     }
     if (files.empty()) inform("no migration that needs splitting was added since " + sanitize_line(args_.since));
     is_sole_ = files.size() == 1;
+    for (const fs::path& file : files) directory_.expect(file.string());
     for (const fs::path& file : files) SYZYGY_TRY(add(file));
     // A stage that no migration asks for corrects the one that has been given before.
     const auto is_unused_stage = [&](const SplitAnswer& one) { return one.is_stage() && !used_.contains(one.text()); };
@@ -135,26 +143,27 @@ class Splits {
   }
 
   Attempt<void> split_one(const fs::path& file) {
-    const migration::Format* format = SYZYGY_TRY(from_plan(migration::choose_format(listing_, config_.format)));
-    auto migrations = SYZYGY_TRY(from_plan(migration::read_listing(listing_, source_options(config_))));
-    const bool writes_steps = config_.steps_files || migration::has_steps_files(migrations);
-    migrations = migration::as_written(std::move(migrations));
-    migration::Migration* migration = migration_in(migrations, file);
+    SYZYGY_TRY(from_plan(directory_.read()));
+    const migration::Format* format = &directory_.format();
+    const std::vector<migration::Migration>& migrations = directory_.written();
+    const bool writes_steps = directory_.writes_steps();
+    const migration::Migration* migration = migration_in(migrations, file);
     if (migration == nullptr) {
       return exit_with(kExitPlan, ascii_excerpt(file.string(), 4096) + " is not a migration of directory " +
                                       config_.dir + " (read in format " + std::string(format->name) +
                                       "); check --dir and --format");
     }
+    directory_.expect(migration->up.path);
     const bool is_stale = has_stale_steps(migrations, *migration);
     const bool may_stay = !is_stale && is_up_to_date(*migration);
     const auto own = own_answers_.find(migration->up.path);
     if (may_stay && given_.empty() && own == own_answers_.end()) return keep_steps(*migration);
     if (is_stale) report_stale(*migration);
     auto proposed_reverses = migration::reverses_in_down(*migration);
-    if (writes_steps) migration->down.reset();  // it stays whole, and reverts all of the steps
-    const auto schema = SYZYGY_TRY(from_plan(schema_before(context_, migrations, *migration)));
-    const SplitDrafts drafts({config_, listing_, *format, migrations, *migration, schema, project_, proposed_reverses,
-                              writes_steps, is_stale, writes_steps ? unreleased_before(migrations, *migration) : 0});
+    const auto schema = SYZYGY_TRY(from_plan(
+        schema_before(context_, migrations, *migration, schemas_, repeatables_before(migrations, *migration))));
+    const SplitDrafts drafts({config_, directory_, *migration, schema, project_, proposed_reverses, is_stale,
+                              writes_steps ? unreleased_before(migrations, *migration) : 0});
     const SplitAnswers recorded = recorded_answers(dialect_of(config_), migrations, *migration, is_stale);
     if (std::ranges::any_of(recorded, &SplitAnswer::is_stage)) staged_.insert(file);
 
@@ -181,6 +190,7 @@ class Splits {
     if (!writes_steps && !draft.files.empty() && !migration::tool_can_run(*format, draft.split))
       warn_about_tool(*format);
     if (draft.split.parts.empty() && migration->steps_file) remove_steps(migration->steps_file->path);
+    directory_.add_split(*migration, draft.files);
     for (migration::LaidFile& one : draft.files) keep_file(std::move(one));
     return {};
   }
@@ -227,13 +237,28 @@ class Splits {
 
   // Only Git can show it for a file that has no binding, or that relies on its branch.
   [[nodiscard]] bool has_stale_steps(const std::vector<migration::Migration>& migrations,
-                                     const migration::Migration& migration) const {
+                                     const migration::Migration& migration) {
     if (!has_current_steps(migration)) return false;
-    const auto is_it = [&](const migration::Migration& one) { return &one == &migration; };
-    if (!migration::with_stale_steps(dialect_of(config_), migrations, is_it).empty()) return true;
+    if (directory_.has_steps_for_other_tables(migration)) return true;
     if (!branch_ || (migration.steps_file->binding && migration.steps_file->released_with == 0)) return false;
-    const auto stale = stale_on_branch(config_, *base_, *branch_, listing_, migrations);
-    return stale && stale->contains(migration.up.path);
+    if (!stale_on_branch_)
+      stale_on_branch_ =
+          stale_on_branch(config_, *base_, *branch_, listing_, migrations).value_or(std::set<std::string>{});
+    return stale_on_branch_->contains(migration.up.path);
+  }
+
+  // Nullopt unless the branch adds the migration, because only then does its base show which texts have run.
+  [[nodiscard]] std::optional<EarlierRepeatables> repeatables_before(
+      const std::vector<migration::Migration>& migrations, const migration::Migration& migration) const {
+    const auto is_added = [&](const migration::Migration& one) {
+      return branch_->added.contains(name_in(listing_, one.up));
+    };
+    if (!branch_ || !is_added(migration)) return std::nullopt;
+    auto texts = repeatables_of_base(config_, *base_, *branch_, listing_);
+    if (!texts) return std::nullopt;
+    if (texts->empty()) return EarlierRepeatables{};
+    return EarlierRepeatables{
+        std::move(*texts), static_cast<std::size_t>(std::ranges::find_if(migrations, is_added) - migrations.begin())};
   }
 
   // The steps of a merged migration may have begun, so a correction must assume what they did.
@@ -299,7 +324,7 @@ class Splits {
   }
 
   void keep_file(migration::LaidFile laid) {
-    add_to_listing(laid, listing_);
+    stale_on_branch_.reset();
     std::erase(result_.obsolete, (listing_.path / laid.name).string());
     project_.released_with.insert((listing_.path / laid.name).string());
     // A journal or a list of checksums is rewritten for each migration.
@@ -323,8 +348,12 @@ class Splits {
   const SplitAnswers given_ = answers_in(args_);
   const Result<std::string> base_ = args_.since.empty() ? default_base(config_.dir) : args_.since;
   const Result<BranchFiles> branch_ = base_ ? branch_files(config_.dir, *base_) : std::unexpected(base_.error());
-  migration::ProjectVerdict project_{verdict_options(config_).severities};
-  migration::Listing listing_;  // as it will be
+  migration::Checkpoints<migration::Schema> schemas_;
+  migration::LintCheckpoints linted_;
+  migration::ProjectVerdict project_{.severities = verdict_options(config_).severities, .checkpoints = &linted_};
+  SplitDirectory directory_;  // as it will be
+  const migration::Listing& listing_ = directory_.listing();
+  std::optional<std::set<std::string>> stale_on_branch_;  // until the next file changes
   SplitFiles result_{listing_.path};
   bool is_branch_ = false;
   bool is_sole_ = true;         // every given answer is meant for the current migration

@@ -1,7 +1,6 @@
 // split_drafts.h - what `split` would write for one migration, with a given set of answers. Writes and reports nothing.
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "migration/rewrite/questions/split_verdict.h"
@@ -9,6 +8,7 @@
 #include "workflow/check/problem.h"
 #include "workflow/edit/schema_before.h"
 #include "workflow/edit/split_answers.h"
+#include "workflow/edit/split_directory.h"
 
 namespace syzygy::workflow {
 
@@ -24,14 +24,11 @@ struct Draft {
 // The migration, and the directory around it.
 struct SplitSubject {
   const Config& config;
-  const migration::Listing& listing;
-  const migration::Format& format;
-  const std::vector<migration::Migration>& migrations;  // as written
-  const migration::Migration& migration;                // one of them
+  SplitDirectory& directory;
+  const migration::Migration& migration;  // one of directory.written()
   const SchemaBefore& schema;
   const migration::ProjectVerdict& project;
   std::vector<migration::Reverse> proposed_reverses;
-  bool writes_steps;  // instead of migrations
   bool is_stale;
   std::size_t unreleased;  // the number of migrations directly before it that ship with it
 };
@@ -54,12 +51,10 @@ class SplitDrafts {
   [[nodiscard]] bool keeps_following(const SplitAnswers& answers) const;
 
   SplitSubject of_;
+  const std::vector<migration::Migration>& written_ = of_.directory.written();
+  bool writes_steps_ = of_.directory.writes_steps();
   migration::Migration input_;  // of the recipes
   migration::Unreleased unreleased_;
-  mutable std::optional<migration::StepsBinding> binding_;  // costs a replay, so it is computed on first use
 };
-
-// Adds or replaces the file.
-void add_to_listing(const migration::LaidFile& laid, migration::Listing& listing);
 
 }  // namespace syzygy::workflow

@@ -53,6 +53,33 @@ class ObjectsOfTheBranch(StepsTest):
             with self.subTest(loss):
                 self.ends(65, self.branch(adopted, loss).run("split"))
 
+    def test_a_column_that_may_have_existed_is_in_use(self):
+        project = self.branch("ALTER TABLE users ADD IF NOT EXISTS boss int;", "ALTER TABLE users ADD FOREIGN KEY (boss) REFERENCES users;")
+        project.sql("ALTER TABLE users ADD boss int")
+        self.assertNotIn("this branch", self.ends(0, project.run("split")).err)
+        self.ends(0, project.run(*LOCAL, "--pre-deploy"))
+        project.sql("UPDATE users SET boss = -1")  # as old code may
+
+    def test_only_a_merge_that_concerns_them_outdates_the_steps(self):
+        project = self.started()
+        first = project.root / "migrations/0010_notes.sql"
+        first.write_text(NOTES)
+        (project.root / "migrations/0011_memo.sql").write_text("ALTER TABLE notes RENAME body TO memo;")
+        self.ends(0, project.run("split"), "this branch")
+
+        def merge(path, change):
+            (project.root / path).write_text(change)
+            git(project, "add", path)
+            git(project, "commit", "--message", "another branch")
+
+        merge(SOURCE, "ALTER TABLE users ADD nick text;")
+        self.ends(0, project.run("check"))
+        first.write_text(NOTES + "INSERT INTO notes SELECT id FROM users;")
+        self.ends(65, project.run("check"), "since been merged or changed")
+        first.write_text(NOTES)
+        merge(LATER, NOTES + "DROP TABLE notes;")  # old code may know the name
+        self.ends(65, project.run("check"), "since been merged or changed")
+
     def test_the_steps_are_stale_once_the_first_file_has_shipped_alone(self):
         project = self.branch(NOTES, "ALTER TABLE notes RENAME body TO memo;")
         self.ends(0, project.run("split"))

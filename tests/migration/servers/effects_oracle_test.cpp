@@ -264,7 +264,7 @@ TEST(EffectsWithoutServer, EveryKindOfOperationHasAStatement) {
     for (const migration::Analysis analysis = analysis_of(sql); const auto& action : analysis.actions)
       seen.insert(action.operation.index());
   }
-  for (std::size_t kind = 0; kind < std::variant_size_v<migration::Operation>; ++kind) {
+  for (std::size_t kind = 0; kind < std::variant_size_v<migration::OperationKinds>; ++kind) {
     EXPECT_TRUE(seen.contains(kind)) << "add a statement for alternative " << kind << " of Operation";
   }
 }

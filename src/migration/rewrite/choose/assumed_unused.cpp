@@ -8,6 +8,7 @@
 #include "migration/rules/common/type_family.h"
 #include "migration/rules/verdict/verdict.h"
 #include "migration/schema/replay.h"
+#include "migration/source/checkpoints.h"
 #include "migration/source/steps.h"
 
 namespace syzygy::migration {
@@ -68,6 +69,7 @@ std::vector<AssumedUnused> outdated_assumptions(const std::vector<Migration>& di
 
   const std::vector<Migration> written = as_written(directory);
   Schema schema;
+  Checkpoints<Schema> released;
   for (std::size_t i = 0; i < written.size(); ++i) {
     const auto statements = statements_of(Dialect::kPostgres, written[i].up);
     if (!is_separated[i] || !statements) {
@@ -75,7 +77,7 @@ std::vector<AssumedUnused> outdated_assumptions(const std::vector<Migration>& di
       continue;
     }
     const StepsFile& file = *directory[first_steps[i]].steps_file;
-    const Unreleased unreleased = find_unreleased(std::span(written).first(i), file.released_with, stages);
+    const Unreleased unreleased = find_unreleased(std::span(written).first(i), file.released_with, stages, released);
     const auto note = [&](const Statement& statement, const Action& action) {
       const auto [verb, columns] = destruction_by(action, schema);
       for (const std::string& column : columns) {

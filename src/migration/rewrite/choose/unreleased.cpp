@@ -1,4 +1,5 @@
 #include "migration/rewrite/choose/unreleased.h"
+#include "base/sha256.h"
 
 #include <algorithm>
 
@@ -8,6 +9,8 @@
 #include "migration/rules/common/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/types.h"
+#include "migration/source/checkpoints.h"
+#include "migration/source/steps_file.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/update_text.h"
 
@@ -58,14 +61,15 @@ void follow_values(const std::string& statement, const Action& action, const Sch
 
 // The SQL of the migration that does not run before the deployment.
 std::string late_sql(const Migration& migration, const std::vector<Statement>& statements,
-                     const std::vector<Analysis>& analyses, Schema before, const StageRules& stages) {
+                     const std::vector<Analysis>& analyses, const Schema& before, const StageRules& stages) {
   if (migration.steps_file && !migration.steps_file->refusal) {
     std::string sql;
     for (const GeneratedStep& step : migration.steps_file->steps)
       sql += step.up.stage == Stage::kPreDeploy ? "" : step.up.text;
     return sql;
   }
-  const auto classified = classify(analyses, migration.up.no_transaction, stages.new_constraint, before);
+  Schema schema = before;
+  const auto classified = classify(analyses, migration.up.no_transaction, stages.new_constraint, schema);
   const StageDecision decision = decide_stage(migration, migration.up, statements, analyses, classified, stages);
   return !decision.question && decision.stage == Stage::kPreDeploy ? "" : migration.up.text;
 }
@@ -99,13 +103,20 @@ void Unreleased::follow(const std::string& statement, const Analysis& analysis, 
   }
 }
 
-Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages) {
+Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages,
+                           Checkpoints<Schema>& released) {
   Unreleased found;
-  Schema schema;
-  for (std::size_t distance = count == 0 ? 0 : earlier.size(); distance > 0; --distance) {
+  count = std::min(count, earlier.size());
+  if (count == 0) return found;
+  const std::span<const Migration> base = earlier.first(earlier.size() - count);
+  Schema schema = released.after(base, [&](Schema& state, std::size_t from) {
+    for (const Migration& one : base.subspan(from))
+      replay(Dialect::kPostgres, statements_of(Dialect::kPostgres, one.up), state, one.schema);
+  });
+  for (std::size_t distance = count; distance > 0; --distance) {
     const Migration& migration = earlier[earlier.size() - distance];
     const auto statements = statements_of(Dialect::kPostgres, migration.up);
-    if (distance > count || !statements || migration.up.captured.tool_reason) {
+    if (!statements || migration.up.captured.tool_reason) {
       replay(Dialect::kPostgres, statements, schema, migration.schema);
       found = {};
       continue;
@@ -129,6 +140,15 @@ Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count
     if (!found.additions.empty()) found.paths.insert(migration.up.path);
   }
   return found;
+}
+
+std::string digest_of_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages,
+                                 Checkpoints<Schema>& released) {
+  std::string text;
+  for (const Migration& one : earlier.last(std::min(count, earlier.size()))) text += one.up.content + "\n";
+  const Unreleased unreleased = find_unreleased(earlier, count, stages, released);
+  for (const auto& [key, addition] : unreleased.additions) text += key + (addition.is_null ? " null\n" : "\n");
+  return sha256_hex(text).substr(0, StepsBinding::kDigits);
 }
 
 }  // namespace syzygy::migration

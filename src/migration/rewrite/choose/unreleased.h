@@ -38,7 +38,15 @@ struct Unreleased {
   void follow(const std::string& statement, const Analysis& analysis, const Schema& before);
 };
 
-// The last `count` of the migrations are not released.
-Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages);
+template <class State>
+class Checkpoints;
+
+// The last `count` of the migrations are not released. `released` spares further calls the replay of the others.
+Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages,
+                           Checkpoints<Schema>& released);
+
+// For StepsBinding::companions: of the texts of those migrations, and of what they leave unused.
+std::string digest_of_unreleased(std::span<const Migration> earlier, std::size_t count, const StageRules& stages,
+                                 Checkpoints<Schema>& released);
 
 }  // namespace syzygy::migration

@@ -25,6 +25,7 @@ struct SplitVerdict {
 struct ProjectVerdict {
   std::map<std::string, Severity> severities;
   std::set<std::string> released_with = {};
+  LintCheckpoints* checkpoints = nullptr;
 };
 
 // The data that `original`, an element of `directory`, would lose although it is split. That must be

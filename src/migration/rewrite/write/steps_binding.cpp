@@ -24,11 +24,6 @@ struct FoundTables {
 
 std::string binding_digest(const std::string& text) { return sha256_hex(text).substr(0, StepsBinding::kDigits); }
 
-std::string digest_of_earlier(std::span<const Migration> directory, const Migration& migration) {
-  const auto checksum = [](const Migration& one) -> const std::string& { return one.up.content; };
-  return binding_digest(join_text(std::span(directory.data(), &migration), " ", checksum));
-}
-
 bool steps_mention(const Migration& migration, std::string_view text) {
   const auto mentions = [&](const GeneratedStep& step) { return step.up.text.contains(text); };
   return migration.steps_file && std::ranges::any_of(migration.steps_file->steps, mentions);
@@ -130,16 +125,18 @@ std::map<std::string, FoundTables> tables_found(Dialect dialect, std::span<const
   return found;
 }
 
-FoundTables tables_found_by(Dialect dialect, std::span<const Migration> directory, const Migration& migration) {
-  const auto is_it = [&](const Migration& one) { return &one == &migration; };
-  return tables_found(dialect, directory, is_it).at(migration.up.path);
-}
-
 }  // namespace
 
-StepsBinding binding_of(Dialect dialect, std::span<const Migration> directory, const Migration& migration) {
-  return {.tables = tables_found_by(dialect, directory, migration).digest,
-          .earlier = digest_of_earlier(directory, migration)};
+std::map<std::string, std::string> digests_of_tables(Dialect dialect, std::span<const Migration> directory,
+                                                     const MigrationFilter& chosen) {
+  std::map<std::string, std::string> digests;
+  for (const auto& [path, found] : tables_found(dialect, directory, chosen)) digests.emplace(path, found.digest);
+  return digests;
+}
+
+std::string digest_of_earlier(std::span<const Migration> directory, const Migration& migration) {
+  const auto checksum = [](const Migration& one) -> const std::string& { return one.up.content; };
+  return binding_digest(join_text(std::span(directory.data(), &migration), " ", checksum));
 }
 
 bool has_current_steps(const Migration& migration) {
@@ -175,7 +172,8 @@ std::set<std::string> with_other_tables(Dialect dialect, std::span<const Migrati
 }
 
 bool has_unforeseen_key(Dialect dialect, std::span<const Migration> directory, const Migration& migration) {
-  return tables_found_by(dialect, directory, migration).has_unforeseen_key;
+  const auto is_it = [&](const Migration& one) { return &one == &migration; };
+  return tables_found(dialect, directory, is_it).at(migration.up.path).has_unforeseen_key;
 }
 
 }  // namespace syzygy::migration

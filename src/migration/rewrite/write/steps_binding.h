@@ -8,6 +8,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -19,8 +20,12 @@ namespace syzygy::migration {
 
 using MigrationFilter = std::function<bool(const Migration&)>;
 
-// REQUIRES: `migration` is an element of `directory`.
-StepsBinding binding_of(Dialect dialect, std::span<const Migration> directory, const Migration& migration);
+// StepsBinding::tables of the `chosen` migrations, by their paths.
+std::map<std::string, std::string> digests_of_tables(Dialect dialect, std::span<const Migration> directory,
+                                                     const MigrationFilter& chosen);
+
+// StepsBinding::earlier. REQUIRES: `migration` is an element of `directory`.
+std::string digest_of_earlier(std::span<const Migration> directory, const Migration& migration);
 
 // Whether the migration has a steps file that can be read, was written for its text, and was not edited.
 bool has_current_steps(const Migration& migration);
@@ -35,7 +40,7 @@ std::set<std::string> with_other_tables(Dialect dialect, std::span<const Migrati
                                         std::span<const Migration> now, const MigrationFilter& chosen);
 
 // Whether a column that the migration renames or converts is part of a unique key that its steps do not name. Split
-// has a question about such a key. REQUIRES: as binding_of(), and the migration has steps.
+// has a question about such a key. REQUIRES: as digest_of_earlier(), and the migration has steps.
 bool has_unforeseen_key(Dialect dialect, std::span<const Migration> directory, const Migration& migration);
 
 }  // namespace syzygy::migration

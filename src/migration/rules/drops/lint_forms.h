@@ -25,6 +25,8 @@ class LintForms {
   LintForms(const std::vector<Migration>& migrations, const LintOptions& options, const Schema& schema,
             const SqliteReplay* sqlite);
 
+  [[nodiscard]] bool is_watching() const { return tracer_ != nullptr; }
+
   // As in Tracer, for migrations[index].
   void begin(std::size_t index, bool is_selected, std::span<const Statement> statements,
              std::span<const Analysis> analyses);

@@ -38,7 +38,7 @@ LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::
   std::vector<bool> selected_whole;
   for (std::size_t i = 0; i < migrations.size(); ++i) {
     if (migrations[i].step > 1) continue;
-    positions.emplace(migrations[i].id, i);
+    if (selected[i] || migrations[i].step == 1) positions.emplace(migrations[i].id, i);
     selected_whole.push_back(selected[i]);
     if (selected[i] && migrations[i].step == 1)
       split.try_emplace(migrations[i].id, options.dialect, original_of(migrations[i]));

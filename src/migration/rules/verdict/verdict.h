@@ -95,6 +95,8 @@ struct ReleaseVerdict {
   [[nodiscard]] ReleaseAnswer answer() const;
 };
 
+struct LintCheckpoints;
+
 struct VerdictOptions {
   Dialect dialect = Dialect::kPostgres;
   StageRules stages = {};
@@ -107,8 +109,10 @@ struct VerdictOptions {
   std::set<std::string> released_with = {};         // the paths of the release's migrations that are not judged now
   bool splits_branch = false;                       // `syzygy split` without arguments would prepare these migrations
   std::set<std::size_t> accepted_losses =
-      {};                   // the indexes of the migrations that may drop the source of a PendingCopy
-  Orm orm = Orm::kUnknown;  // of the project
+      {};                                   // the indexes of the migrations that may drop the source of a PendingCopy
+  Orm orm = Orm::kUnknown;                  // of the project
+  std::vector<Migration> repeatables = {};  // see LintOptions
+  LintCheckpoints* checkpoints = nullptr;   // see LintOptions
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.
