@@ -75,6 +75,24 @@ if(SYZYGY_PRECOMPILE_OWN_HEADERS)
 endif()
 
 syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
+
+# The tests start these programs thousands of times. Strings take a third of their time at -O0, and CLI11 most of their start.
+if(NOT cpu_bound STREQUAL "^$" AND "src" IN_LIST SYZYGY_UNOPTIMIZED AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  add_library(optimized_templates OBJECT EXCLUDE_FROM_ALL cmake/optimized_templates.cpp)
+  target_link_libraries(optimized_templates PRIVATE CLI11::CLI11)
+  target_compile_options(optimized_templates PRIVATE -O2)
+  set_target_properties(optimized_templates PROPERTIES UNITY_BUILD OFF)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    if(type STREQUAL "EXECUTABLE")
+      add_dependencies(${target} optimized_templates)
+      set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS $<TARGET_OBJECTS:optimized_templates>)
+      target_link_options(${target} PRIVATE $<TARGET_OBJECTS:optimized_templates>)  # as a source, it would follow the program's own objects
+      target_link_options(${target} PRIVATE -no-pie)  # or each start relocates 70,000 addresses
+    endif()
+  endforeach()
+endif()
+
 list(JOIN SYZYGY_UNOPTIMIZED | folders)
 foreach(target IN LISTS targets)
   get_target_property(directory ${target} SOURCE_DIR)
