@@ -70,11 +70,16 @@ Exit report_verification(const Context& context, const VerifyArgs& args, workflo
   const std::uint64_t coverage = result.workload ? result.workload->call_coverage : 100;
   if (code != kExitOk || coverage >= args.min_coverage || !args.write_baseline.empty()) return code;
   // The report is the only output, so that JSON stays one document.
+  const bool is_query_file =
+      result.workload &&
+      std::ranges::any_of(result.workload->unchecked_queries, [](const auto& one) { return one.statement.line > 0; });
   context.reporter.info(fmt::format(
-      "error: only {0}% of the calls were checked, and --min-coverage is {1}. If the unchecked statements name "
-      "existing tables, add the application's ?search_path= to --scratch, or pass --schema. If they are outdated, "
-      "remove their entries and export again. To accept this, pass --min-coverage {0}",
-      coverage, args.min_coverage));
+      "error: only {0}% of the {2} were checked, and --min-coverage is {1}. If the unchecked statements name "
+      "existing tables, add the application's ?search_path= to --scratch, or pass --schema. {3}. To accept this, pass "
+      "--min-coverage {0}",
+      coverage, args.min_coverage, is_query_file ? "queries" : "calls",
+      is_query_file ? "Write parameters as $1 and $2, not as ?, :name or %s"
+                    : "If they are outdated, remove their entries and export again"));
   return kExitUsage;
 }
 

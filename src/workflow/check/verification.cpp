@@ -49,13 +49,13 @@ Result<std::vector<std::string>> applied_for_verification(const Config& config, 
 
 // A health check such as SELECT 1 says nothing about the schema, however often it is called.
 long double relevant_calls(const workload::WorkloadStatement& statement) {
-  if (statement.calls == 0) return 0;
   const workload::Mentions mentions = workload::mentions_of(statement.text);
   const auto is_own = [](const std::string& routine) { return !migration::volatility_of(routine); };
-  return mentions.relations.empty() && std::ranges::none_of(mentions.routines, is_own) ? 0 : statement.calls;
+  if (mentions.relations.empty() && std::ranges::none_of(mentions.routines, is_own)) return 0;
+  return std::max<std::uint64_t>(statement.calls, 1);
 }
 
-// The percentage of the workload's calls whose statements were checked. A .sql file has no calls, and gets 100.
+// The percentage of the workload's calls whose statements were checked. Each one of a .sql file counts once.
 std::uint64_t call_coverage(const verify::Verification& verification, const workload::Workload& workload) {
   long double all = 0;
   long double unchecked = 0;

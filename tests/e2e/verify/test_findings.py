@@ -66,6 +66,13 @@ class OutputTest(VerifyCase):
     def test_checking_nothing_fails(self):
         self.assertIn("0 statements checked, 1 unchecked", self.verify(*self.queries("SELECT * FROM elsewhere"), code=2).stderr)
 
+    def test_a_file_of_queries_needs_the_minimum_coverage(self):
+        for parameter in ("?", ":id", "%s"):
+            with self.subTest(parameter):
+                flags = self.queries("SELECT id FROM users", "SELECT 1", f"{JOIN} WHERE id = {parameter}")
+                self.assertRegex(self.verify(*flags, code=2).stderr, r"only 50% of the queries .* Write parameters as \$1")
+        self.assertEqual(self.report(*flags, "--min-coverage", "50")["callCoverage"], 50)
+
     def test_bad_input(self):
         self.queries(JOIN)
         for flags, scratch, said in (
