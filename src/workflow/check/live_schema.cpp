@@ -138,6 +138,13 @@ JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
 JOIN pg_catalog.pg_type b ON b.oid = t.typbasetype
 WHERE t.typtype = 'd' AND n.nspname <> 'information_schema')sql";
 
+constexpr const char* kEnums = R"sql(
+SELECT n.nspname, t.typname, string_agg(e.enumlabel || chr(1), '' ORDER BY e.enumsortorder)
+FROM pg_catalog.pg_enum e
+JOIN pg_catalog.pg_type t ON t.oid = e.enumtypid
+JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
+GROUP BY n.nspname, t.typname)sql";
+
 // The grants on views, other than to their owners. A row without a view is a default privilege.
 constexpr const char* kViewGrants = R"sql(
 SELECT granted.nspname, granted.relname,
@@ -202,6 +209,11 @@ migration::KnownIndex index_of_row(const db::Row& row) {  // kIndexes
           .computed_from = split(row[6])};
 }
 
+migration::Action enum_of_row(const db::Row& row) {  // kEnums
+  return migration::Action(migration::op::CreateEnum{{}, split(row[2])},
+                           {migration::ObjectKind::kType, row[0], row[1]});
+}
+
 migration::Action grant_of_row(const db::Row& row) {  // kViewGrants
   migration::op::Rights rights;
   rights.roles = {row[2]};
@@ -239,6 +251,8 @@ Result<LiveSchema> read_live_schema(const std::string& database_url, const std::
   queries.run("SET statement_timeout = '20s'");
   queries.run("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
   queries.run("SET LOCAL jit = off");  // compiling a query would take longer than running it
+  for (const db::Row& row : queries.run(kEnums)) live.schema.apply(enum_of_row(row));
+  live.schema.begin_migration();  // so that they do not count as new
   auto tables = query_tables(queries);
   for (const db::Row& row : queries.run(kUpdateTriggers)) {
     if (!tables.contains(row[0])) continue;
