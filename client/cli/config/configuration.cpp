@@ -211,6 +211,8 @@ std::string read_project_keys(const toml::table& file, Settings& settings) {
   settings.migrates_at_startup = file["migrates_at_startup"].value<bool>();
   settings.steps_files = file["steps_files"].value_or(false);
   if (!file["steps_format"]) return {};
+  if (!file["steps_format"].is_integer())
+    return "steps_format in syzygy.toml must be 1 or 2, without quotes: steps_format = 2";
   const std::int64_t format = file["steps_format"].value_exact<std::int64_t>().value_or(0);
   if (format != 1 && format != 2)
     return "steps_format in syzygy.toml must be 1 or 2; a later format needs a newer syzygy";

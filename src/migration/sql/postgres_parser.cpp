@@ -17,7 +17,7 @@ namespace {
 
 using Parsed = std::expected<JsonTree, NotParsed>;
 
-NotParsed too_deep() { return {NotParsed::Why::kTooDeep, "the statement is nested too deeply to analyse", 0}; }
+NotParsed too_deep() { return {NotParsed::Why::kTooDeep, "is nested too deeply to analyse", 0}; }
 
 std::unexpected<NotParsed> unreadable_answer() {
   return std::unexpected(NotParsed{NotParsed::Why::kSyntax, "the parser's answer could not be read", 0});
@@ -114,16 +114,16 @@ struct Task {
 Parsed parse_with(Parser parser, std::string_view text) {
   if (text.size() > kParseBytesMax) {
     return std::unexpected(NotParsed{NotParsed::Why::kTooLarge,
-                                     "the statement has " + std::to_string(text.size()) +
+                                     "has " + std::to_string(text.size()) +
                                          " bytes, too large to analyse (the limit is " +
                                          std::to_string(kParseBytesMax) + ")",
                                      0});
   }
   if (const auto nul = text.find('\0'); nul != std::string_view::npos) {
-    return std::unexpected(NotParsed{NotParsed::Why::kBytes, "the statement contains a NUL byte", nul});
+    return std::unexpected(NotParsed{NotParsed::Why::kBytes, "contains a NUL byte", nul});
   }
   if (!is_utf8(text)) {
-    return std::unexpected(NotParsed{NotParsed::Why::kBytes, "the statement is not valid UTF-8", 0});
+    return std::unexpected(NotParsed{NotParsed::Why::kBytes, "is not valid UTF-8", 0});
   }
 
   // libpg_query writes its tree recursively, about 150 bytes of stack for every "+1" of a chain: the largest statement
@@ -156,7 +156,7 @@ Parsed parse_with(Parser parser, std::string_view text) {
   pthread_attr_destroy(&attributes);
   if (refused != 0) {
     return std::unexpected(NotParsed{NotParsed::Why::kTooLarge,
-                                     "the statement has " + std::to_string(copy.size()) +
+                                     "has " + std::to_string(copy.size()) +
                                          " bytes, too large to analyse in the memory that this process may use",
                                      0});
   }

@@ -25,7 +25,7 @@ struct NotParsed {
     kBytes,     // NUL bytes or invalid UTF-8
   };
   Why why = Why::kSyntax;
-  std::string message;        // one line, from the parser or from us
+  std::string message;        // one line; unless kSyntax, without a subject: "contains a NUL byte"
   std::size_t position = 0;   // byte offset in the statement
   std::size_t body_line = 0;  // of parse_plpgsql(): the line in the body, from 1; 0 if unknown
 };

@@ -32,7 +32,9 @@ std::vector<std::string> unparsed_blocks(const Script& script) {
     const auto parsed = parse_plpgsql(statement.text);
     if (parsed) continue;
     const std::size_t line = line_of_error(statement, body, parsed.error());
-    lines.push_back(script.path + ":" + std::to_string(line) + ": the block was not read: " + parsed.error().message);
+    const char* const subject = parsed.error().why == NotParsed::Why::kSyntax ? "" : "it ";
+    lines.push_back(script.path + ":" + std::to_string(line) + ": the block was not read: " + subject +
+                    parsed.error().message);
     if (parsed.error().message.contains('.') && parsed.error().message.ends_with("is not a known variable"))
       lines.back() += ". Syzygy knows the fields of a variable only if its type is record";
   }

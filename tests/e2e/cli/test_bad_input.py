@@ -319,6 +319,8 @@ class BadFiles(CliTest):
         self.check(65, "0001_bad.sql:1000001", "1000000 statements", lint_code=1)
         self.write(b"SELECT '" + b"x" * (2 << 20) + b"';")
         self.check(0, "0001_bad.sql:1:1", "too large to analyse", lint_code=1)
+        self.assertIn("the statement has 2097", syzygy("lint", self.here.dir).out)
+        self.assertRegex(self.here.alone("--plan").out, r"0001_bad.sql:1:1 has \d+ bytes")
 
     def test_nested_ten_thousand_deep(self) -> None:
         deep = 10_000

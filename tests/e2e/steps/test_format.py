@@ -115,7 +115,7 @@ class SecondFormat(StepsTest):
         project = self.project(m0001_users=USERS)
         for text, message in (
             (FIRST_FORMAT + "steps_format = 3\n", "must be 1 or 2"),
-            (FIRST_FORMAT + 'steps_format = "2"\n', "must be 1 or 2"),
+            (FIRST_FORMAT + 'steps_format = "2"\n', "must be 1 or 2, without quotes"),
             ("steps_format = 2\n", "without steps_files = true"),
         ):
             (project.root / "syzygy.toml").write_text(text)

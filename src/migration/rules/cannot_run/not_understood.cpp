@@ -8,7 +8,8 @@ void check_not_understood(const Action& action, const Subject&, Report& report) 
   const auto* const unknown = action.as<op::Unknown>();
   if (unknown == nullptr) return;
   using Reason = op::Unknown::Reason;
-  report.add({.message = describe_detail(action),
+  // Baselines hash this wording.
+  report.add({.message = (unknown->reason == Reason::kNotParsed ? "the statement " : "") + describe_detail(action),
               .safe = unknown->since == 0 ? ""
                                           : "-- set the stage and suppress this finding\n-- syzygy:stage "
                                             "pre_deploy\n-- syzygy:ignore not-understood because PostgreSQL " +
