@@ -3,7 +3,7 @@
 import argparse
 import os
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from functools import lru_cache
 from pathlib import Path
@@ -42,20 +42,24 @@ class Workspace:
             self._write({SETUP_FILE: ""})
             self._git("add", SETUP_FILE)
             self._stack = stack.pop_all()
-        self._merged: str | None = None
+        self._merged: tuple[tuple[str, str], ...] = ()
         self._run_once = lru_cache(_REMEMBERED_RUNS)(self._run)
 
     def split(self, files: Files, *flags: str) -> tuple[Ended, Files]:
         """Also returns the files that it leaves."""
         return self._run_once(tuple(files.items()), "split", str(self._directory / CHANGE_FILE), *flags)
 
-    def check(self, files: Files) -> Ended:
-        """Of a branch that adds all files but the first."""
-        if self._merged != files[SETUP_FILE]:
-            self._write({SETUP_FILE: files[SETUP_FILE]})
-            self._git("commit", "--quiet", "--allow-empty", "--message", "setup", SETUP_FILE)
-            self._merged = files[SETUP_FILE]
-        return self._run_once(tuple(files.items()), "check", str(self._directory), "--base", "HEAD", "--output", "json")[0]
+    def check(self, files: Files, merged: Iterable[str] = (SETUP_FILE,)) -> Ended:
+        """Of a branch that adds the files that are not `merged`."""
+        base = tuple((name, files[name]) for name in merged)
+        if self._merged != base:
+            self._write(dict(base))
+            if len(base) > 1:
+                self._git("add", ".")
+            self._git("commit", "--quiet", "--allow-empty", "--all", "--message", "merged")
+            self._merged = base
+        run = self._run_once if len(base) == 1 else self._run  # the same files may have another base
+        return run(tuple(files.items()), "check", str(self._directory), "--base", "HEAD", "--output", "json")[0]
 
     def migrate(self, files: Files, url: str, *flags: str) -> Ended:
         return self._run(tuple(files.items()), "migrate", "--local", "--database", url, "--dir", str(self._directory), *flags)[0]
