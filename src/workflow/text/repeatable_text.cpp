@@ -58,7 +58,7 @@ std::string repeatable_question(const std::vector<DecidedText>& open, const migr
   };
   const bool is_earlier = text.decision.why == migration::TextDecision::Why::kSuperseded;
   std::string question = escape_controls(text.file->up.path) + ": " + repeatable_reason(text.decision) +
-                         (is_earlier ? "" : ", so its edit of this file may overwrite a newer release's text") +
+                         (is_earlier ? "" : ", so this edit may overwrite a newer release's text") +
                          ". Should this release's text replace the database's? Nothing was applied.\n";
   question += is_earlier ? "If this release restores the text on purpose, as git revert does"
                          : "If this release's text also has everything that the newer release needs";

@@ -62,7 +62,7 @@ class Project:
         questions = 0
         while ended.code == 65 and answer and questions < len(VIEWS):
             self.expect(before)
-            run, skip = re.findall(r"syzygy (migrate .*)", ended.err)
+            run, skip = re.findall(r"syzygy (migrate .*)", ended.err.replace("$DATABASE_URL", self.shop.site.database))
             ended = self.run(release, run if answer == "run" else skip, region, None)
             questions += 1
         self.require(ended.code == 0, f"exit {ended.code}")
@@ -115,8 +115,8 @@ class Scenarios(CliTest):
         self.project.run(v3, "run --timeout 300ms --dir migrations -- true", code=81, DATABASE_URL="")
 
     def test_a_history_that_is_longer_than_the_daemon_keeps(self) -> None:
-        v2 = self.shipped(self.v1, tuple(range(1, 270)), fees=2)
-        self.project.accepts(self.v1)
+        v2 = self.shipped(self.v1, tuple(range(1, 270)))
+        self.project.accepts(self.shipped(v2, fees=2))
         self.project.accepts(v2)
 
     def test_a_hotfix_runs_its_edit_but_not_its_other_superseded_texts(self) -> None:
