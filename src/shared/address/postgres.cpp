@@ -234,7 +234,7 @@ class Reader {
     const auto is = [&](std::string_view one) { return name == one; };
     const bool own = std::ranges::any_of(asks_.own, is);
     const bool of_libpq = std::ranges::any_of(keywords_of_libpq(), is);
-    const std::optional<Meaning> meaning = own || of_libpq ? std::nullopt : meaning_of(name);
+    const std::optional<Meaning> meaning = own || of_libpq ? std::nullopt : meaning_of(name, parameter.value);
     const bool ssl = is("ssl");
     if (!own && !of_libpq && !meaning && !ssl) return refuse_unknown(name, may_be_secret);
     if (!parameter.whole) {
@@ -266,7 +266,7 @@ class Reader {
       case Meaning::What::kNothing:
         return {};
       case Meaning::What::kKeyword:
-        take_keyword(meaning.name, value);
+        take_keyword(meaning.name, meaning.value.empty() ? value : std::string(meaning.value));
         return {};
       case Meaning::What::kElsewhere:
         return refuse("parameter " + name + " is not supported; " + std::string(meaning.name));

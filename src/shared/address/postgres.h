@@ -61,9 +61,10 @@ struct Meaning {
   };
   What what = What::kNothing;
   std::string_view name{};
+  std::string_view value{};  // of a keyword, if libpq spells it differently
 };
 // Returns nullopt for an unknown parameter.
-std::optional<Meaning> meaning_of(std::string_view parameter);
+std::optional<Meaning> meaning_of(std::string_view parameter, std::string_view value = {});
 
 // The closest match for a misspelled `name`; empty if none is close.
 std::string_view nearest(std::string_view name, const std::vector<std::string_view>& names);

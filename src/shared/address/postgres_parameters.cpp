@@ -16,7 +16,7 @@ namespace {
 using What = Meaning::What;
 
 struct Known {
-  std::string_view parameter;  // lower case
+  std::string_view parameter;  // lower case; NAME=VALUE takes precedence over NAME
   Meaning meaning;
 };
 
@@ -41,6 +41,7 @@ constexpr std::array kKnown = {
     Known{"default_tablespace", {What::kSetting, "default_tablespace"}},
     Known{"standard_conforming_strings", {What::kSetting, "standard_conforming_strings"}},
     Known{"extra_float_digits", {What::kSetting, "extra_float_digits"}},
+    Known{"readonly=true", {What::kSetting, "default_transaction_read_only"}},
 
     // Aliases of libpq keywords.
     Known{"applicationname", {What::kKeyword, "application_name"}},
@@ -48,6 +49,19 @@ constexpr std::array kKnown = {
     Known{"logintimeout", {What::kKeyword, "connect_timeout"}},
     Known{"username", {What::kKeyword, "user"}},
     Known{"targetservertype", {What::kKeyword, "target_session_attrs"}},
+    Known{"targetservertype=master", {What::kKeyword, "target_session_attrs", "primary"}},
+    Known{"targetservertype=preferprimary", {What::kKeyword, "target_session_attrs", "primary"}},
+    Known{"targetservertype=secondary", {What::kKeyword, "target_session_attrs", "standby"}},
+    Known{"targetservertype=slave", {What::kKeyword, "target_session_attrs", "standby"}},
+    Known{"targetservertype=prefersecondary", {What::kKeyword, "target_session_attrs", "prefer-standby"}},
+    Known{"targetservertype=preferslave", {What::kKeyword, "target_session_attrs", "prefer-standby"}},
+    Known{"channelbinding", {What::kKeyword, "channel_binding"}},
+    Known{"gssencmode", {What::kKeyword, "gssencmode"}},
+    Known{"gssencmode=allow", {What::kKeyword, "gssencmode", "prefer"}},
+    Known{"kerberosservername", {What::kKeyword, "krbsrvname"}},
+    Known{"pghost", {What::kKeyword, "host"}},
+    Known{"pgport", {What::kKeyword, "port"}},
+    Known{"pgdbname", {What::kKeyword, "dbname"}},
 
     // Rejected: Syzygy has its own flag, directive or command for these.
     Known{"lock_timeout", {What::kElsewhere, "remove it and use --lock-timeout"}},
@@ -56,6 +70,13 @@ constexpr std::array kKnown = {
           {What::kElsewhere, "remove it, as it only applies to golang-migrate's history table"}},
     Known{"sslaccept", {What::kElsewhere, "use sslmode=require, or sslmode=verify-full with sslrootcert"}},
     Known{"sslidentity", {What::kElsewhere, "use sslcert and sslkey, each with a PEM file"}},
+
+    // Rejected: Java classes that choose the server, or how it and the user are authenticated.
+    Known{"sslfactory", {What::kElsewhere, "use sslmode=verify-full with sslrootcert=system or a PEM file"}},
+    Known{"sslhostnameverifier", {What::kElsewhere, "use sslmode=verify-full, or verify-ca to accept any host name"}},
+    Known{"sslpasswordcallback", {What::kElsewhere, "use sslpassword"}},
+    Known{"socketfactory", {What::kElsewhere, "give the host or socket directory of the server or its proxy"}},
+    Known{"authenticationpluginclassname", {What::kElsewhere, "remove it and use --password-command"}},
 
     // Ignored: options of pools, prepared statements and drivers.
     Known{"x-multi-statement", {}},
@@ -114,6 +135,51 @@ constexpr std::array kKnown = {
     Known{"uselibpqcompat", {}},
     Known{"encoding", {}},
     Known{"charset", {}},
+    Known{"adaptivefetch", {}},
+    Known{"adaptivefetchmaximum", {}},
+    Known{"adaptivefetchminimum", {}},
+    Known{"allowencodingchanges", {}},
+    Known{"assumeminserverversion", {}},
+    Known{"autosave", {}},
+    Known{"binarytransferdisable", {}},
+    Known{"binarytransferenable", {}},
+    Known{"cancelsignaltimeout", {}},
+    Known{"cleanupsavepoints", {}},
+    Known{"databasemetadatacachefields", {}},
+    Known{"databasemetadatacachefieldsmib", {}},
+    Known{"disablecolumnsanitiser", {}},
+    Known{"escapesyntaxcallmode", {}},
+    Known{"groupstartupparameters", {}},
+    Known{"gssresponsetimeout", {}},
+    Known{"gssusedefaultcreds", {}},
+    Known{"hideunprivilegedobjects", {}},
+    Known{"hostrecheckseconds", {}},
+    Known{"jaasapplicationname", {}},
+    Known{"jaaslogin", {}},
+    Known{"loadbalancehosts", {}},
+    Known{"localsocketaddress", {}},
+    Known{"loggerfile", {}},
+    Known{"logservererrordetail", {}},
+    Known{"logunclosedconnections", {}},
+    Known{"maxresultbuffer", {}},
+    Known{"maxsendbuffersize", {}},
+    Known{"protocolversion", {}},
+    Known{"quotereturningidentifiers", {}},
+    Known{"readonly", {}},
+    Known{"readonlymode", {}},
+    Known{"receivebuffersize", {}},
+    Known{"sendbuffersize", {}},
+    Known{"socketfactoryarg", {}},
+    Known{"sslfactory=org.postgresql.ssl.libpqfactory", {}},
+    Known{"sslfactory=org.postgresql.ssl.nonvalidatingfactory", {}},
+    Known{"sslfactoryarg", {}},
+    Known{"sslnegotiation", {}},
+    Known{"sslresponsetimeout", {}},
+    Known{"sspiserviceclass", {}},
+    Known{"tcpnodelay", {}},
+    Known{"unknownlength", {}},
+    Known{"usespnego", {}},
+    Known{"xmlfactoryfactory", {}},
 };
 
 // Levenshtein distance.
@@ -133,11 +199,12 @@ std::size_t distance(std::string_view a, std::string_view b) {
 
 }  // namespace
 
-std::optional<Meaning> meaning_of(std::string_view parameter) {
-  const std::string name = to_lower(parameter);
-  const auto* found = std::ranges::find(kKnown, std::string_view(name), &Known::parameter);
-  if (found == kKnown.end()) return std::nullopt;
-  return found->meaning;
+std::optional<Meaning> meaning_of(std::string_view parameter, std::string_view value) {
+  for (const std::string& key : {to_lower(parameter) + "=" + to_lower(value), to_lower(parameter)}) {
+    const auto* found = std::ranges::find(kKnown, std::string_view(key), &Known::parameter);
+    if (found != kKnown.end()) return found->meaning;
+  }
+  return std::nullopt;
 }
 
 std::string_view nearest(std::string_view name, const std::vector<std::string_view>& names) {
