@@ -7,6 +7,7 @@ namespace syzygy::migration {
 
 extern const Rule kAddNotNullColumn;
 extern const Rule kChangeType;
+extern const Rule kChangedIncrement;
 extern const Rule kChangedKeyAction;
 extern const Rule kDefaultDroppedAtOnce;
 extern const Rule kDomainConstraint;

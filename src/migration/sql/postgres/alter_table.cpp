@@ -55,6 +55,8 @@ op::AlterRelation changed_property(std::string_view type, const JsonValue& defin
   };
   op::AlterRelation change;
   if (const auto found = kProperties.find(type); found != kProperties.end()) change.property = found->second;
+  if (change.property == kIdentity)
+    change.increment = number_option(list(child(definition, "List"), "items"), "increment");
   if (change.property != kOptions && change.property != kResetOptions) return change;
   for (const auto& option : list(child(definition, "List"), "items")) {
     change.options.push_back(text(child(option, "DefElem"), "defname"));

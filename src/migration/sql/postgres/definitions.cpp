@@ -250,8 +250,8 @@ void read_define(const JsonValue& node, Reading& analysis) {
   const op::Create create{.or_replace = flag(node, "replace")};
   op::CreateRoutine aggregate;
   aggregate.or_replace = create.or_replace;
-  add(analysis, name.kind == ObjectKind::kFunction ? Operation(aggregate) : op::CreateOther{create}, name).if_exists =
-      flag(node, "if_not_exists");
+  add(analysis, name.kind == ObjectKind::kFunction ? Operation(aggregate) : op::CreateOther{create, {}}, name)
+      .if_exists = flag(node, "if_not_exists");
 }
 
 void read_create_enum(const JsonValue& node, Reading& analysis) {
@@ -278,8 +278,16 @@ void read_comment(const JsonValue& node, Reading& analysis) {
   }
 }
 
+void read_create_sequence(const JsonValue& node, Reading& analysis) {
+  const std::string increment = number_option(list(node, "options"), "increment");
+  const ObjectName name = relation(child(node, "sequence"), ObjectKind::kSequence);
+  add(analysis, op::CreateOther{{}, {increment.empty() ? "1" : increment}}, name).if_exists =
+      flag(node, "if_not_exists");
+}
+
 void read_alter_sequence(const JsonValue& node, Reading& analysis) {
-  add(analysis, op::AlterSequence{}).other = relation(child(node, "sequence"), ObjectKind::kSequence);
+  const op::AlterSequence altered{{}, {number_option(list(node, "options"), "increment")}};
+  add(analysis, altered).other = relation(child(node, "sequence"), ObjectKind::kSequence);
 }
 
 void read_rule(const JsonValue& node, Reading& analysis) {
@@ -314,7 +322,7 @@ Family definitions() {
       {"CreateEnumStmt", read_create_enum},
       {"CreateRangeStmt", created<O::kType, kTypeName>},
       {"CompositeTypeStmt", created<O::kType, kTypeVar>},
-      {"CreateSeqStmt", created<O::kSequence, kSequence>},
+      {"CreateSeqStmt", read_create_sequence},
       {"CreateExtensionStmt", named<op::CreateOther, O::kExtension, kExtensionName>},
       {"CreateForeignServerStmt", named<op::CreateOther, O::kOther, kServerName>},
       {"CreateCastStmt", plain<op::CreateOther, O::kOther>},

@@ -55,6 +55,13 @@ const JsonValue& option_value(const JsonValue& options, std::string_view name) {
   return kNothing;
 }
 
+// The parser gives a number beyond 32 bits as text.
+std::string number_option(const JsonValue& options, std::string_view name) {
+  const JsonValue& value = option_value(options, name);
+  if (value.contains("Integer")) return std::to_string(number(child(value, "Integer"), "ival"));
+  return text(child(value, "Float"), "fval");
+}
+
 bool is_temporary(const JsonValue& range_var) { return view(range_var, "relpersistence") == "t"; }
 
 bool is_only(const JsonValue& range_var) { return !flag(range_var, "inh"); }

@@ -37,5 +37,6 @@ bool option_is_off(const JsonValue& options, std::string_view name);
 
 std::string column_of(const JsonValue& expression);                              // empty: it is more than a column
 const JsonValue& option_value(const JsonValue& options, std::string_view name);  // empty: it is not given
+std::string number_option(const JsonValue& options, std::string_view name);      // likewise
 
 }  // namespace syzygy::migration::postgres
