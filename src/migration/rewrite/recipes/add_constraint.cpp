@@ -38,6 +38,19 @@ bool covers_filled_column(const Context& context, const Action& action) {
   });
 }
 
+// Every row satisfies a CHECK that only loosens another, and a post-deploy step would rule out a rollback for nothing.
+// Steps that are already written may have run, so they keep their stage.
+bool validates_early(const Context& context, const Action& action, const std::string& name) {
+  const auto is_added = [&](const std::string& column) {
+    return context.added_column(action.object, column) != nullptr;
+  };
+  const auto validates_late = [&](const GeneratedStep& step) {
+    return step.up.stage == Stage::kPostDeploy && step.up.text.contains("VALIDATE CONSTRAINT " + sql_name(name));
+  };
+  return constraint_kind(action) == ConstraintKind::kCheck && std::ranges::none_of(columns_of(action), is_added) &&
+         std::ranges::none_of(context.options.written_steps, validates_late);
+}
+
 bool adds_check_or_foreign_key(const Context& context, const Action& action, const ClassifiedAction& classified) {
   return is_table_action<op::AddConstraint>(context, action, classified) &&
          (constraint_kind(action) == ConstraintKind::kCheck || constraint_kind(action) == ConstraintKind::kForeignKey);
@@ -68,7 +81,8 @@ Replacement add_constraint(const Context& context, const Action& action, const C
     append_check(context, pieces, stage, action, *apart);
     return pieces;
   }
-  const bool later = on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy;
+  const bool later = on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy &&
+                     !validates_early(context, action, apart->name);
   return Pieces{principal_piece(stage, 0, apart->sql),
                 validate_piece(context, later ? Stage::kPostDeploy : stage, later ? 0 : 1, action, apart->name)};
 }

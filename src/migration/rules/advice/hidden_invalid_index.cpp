@@ -7,6 +7,7 @@ namespace {
 void check_hidden_invalid_index(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::CreateIndex>() || !action.concurrently || !action.if_exists) return;
   if (subject.done.find<op::Drop>(action.object, "") != nullptr) return;
+  if (subject.script.path.ends_with(".steps")) return;  // only Syzygy runs a step, and it rebuilds such an index
   report.add("builds " + describe(action.object) +
                  " only if it does not exist, so an INVALID index from a failed build would be kept",
              "DROP INDEX CONCURRENTLY IF EXISTS " + sql_name(action.object) + ";  -- run this first");
