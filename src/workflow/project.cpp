@@ -25,7 +25,11 @@ void leave_out(const Config& config, migration::SourceOptions& options) {
   for (fs::recursive_directory_iterator at(config.dir, fs::directory_options::skip_permission_denied, error), end;
        !error && at != end; at.increment(error)) {
     const std::string path = at->path().string();
-    const auto names_it = [&](const std::string& pattern) { return migration::names_file(pattern, path); };
+    const auto names_it = [&](const std::string& pattern) {
+      // "dev/*" means a folder of the directory, even in a checkout below /home/dev.
+      const bool names_all = migration::names_file(pattern, (fs::path(config.dir) / "").string());
+      return migration::names_file(pattern, names_all ? at->path().lexically_relative(config.dir).string() : path);
+    };
     if (std::ranges::none_of(config.left_out, names_it)) continue;
     if (options.leave_out.insert(path).second) append_item(named, ", ", at->path().filename().string());
   }

@@ -59,7 +59,7 @@ endif()
 syzygy_label(long e2e_daemon_restart_every_moment e2e_daemon_hostile_long e2e_daemon_disk_full)
 syzygy_label(compare compare)
 
-syzygy_label(needs-migration-tools e2e_formats_tools e2e_formats_oracle e2e_formats_steps e2e_verify_clients compare)
+syzygy_label(needs-migration-tools e2e_formats_tools e2e_formats_flyway e2e_formats_oracle e2e_formats_steps e2e_verify_clients compare)
 syzygy_label(needs-drizzle e2e_formats_oracle e2e_formats_steps)
 syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic e2e_capture_sources e2e_capture_ordinary_changes e2e_docs_pages)
 syzygy_label(needs-prisma e2e_capture_ordinary_changes)

@@ -46,3 +46,4 @@ syzygy_fuzz(settings LINK syzygy_cli_settings syzygy_client_places
 syzygy_fuzz(daemon LINK syzygy_daemon_config TARGETS syzygyd_toml)
 syzygy_fuzz(redaction LINK syzygy_api TARGETS redaction)
 syzygy_fuzz(activity LINK syzygy_api TARGETS activity_record)
+syzygy_fuzz(locations LINK syzygy_migration_source TARGETS locations)

@@ -8,12 +8,14 @@
 #include <iterator>
 
 #include "base/escaping.h"
+#include "base/join.h"
 #include "base/shell.h"
 #include "capture/presets.h"
 #include "capture/rails.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
 #include "migration/source/detect.h"
+#include "migration/source/java/locations.h"
 #include "migration/source/orm_facts.h"
 #include "migration/source/project_orm.h"
 #include "workflow/project.h"
@@ -32,10 +34,12 @@ std::string toml_line(const std::string& key, const boost::json::value& value) {
 }
 
 // It names no database and does not set `local`, because pipelines read the same file.
-std::string configuration_text(const migration::DetectedProject& project, const Settings& settings) {
+std::string configuration_text(const migration::DetectedProject& project, const std::vector<std::string>& exclude,
+                               const Settings& settings) {
   return "# Each key is a flag of syzygy. On a development machine, set DATABASE_URL and run: syzygy migrate "
          "--local\n" +
          toml_line("dir", project.directory.c_str()) + toml_line("format", project.format.c_str()) +
+         (exclude.empty() ? "" : toml_line("exclude", boost::json::value_from(exclude))) +
          (settings.dialect
               ? toml_line("dialect", settings.dialect == migration::Dialect::kSqlite ? "sqlite" : "postgresql")
               : "") +
@@ -72,6 +76,12 @@ std::optional<capture::Preset> preset_for(const Settings& settings, const Result
   if (!settings.format.empty() || dialect_of(settings) != migration::Dialect::kPostgres) return std::nullopt;
   if (found ? !found->evidence.empty() : !settings.dir.empty()) return std::nullopt;
   return capture::detect_preset(".");
+}
+
+// Nullopt unless the project sets Flyway's locations.
+Result<std::optional<migration::java::Layout>> flyway_layout(const Settings& settings) {
+  if (!settings.format.empty() && settings.format != migration::kFlyway.name) return std::nullopt;
+  return migration::java::layout_of_project(settings.dir, dialect_of(settings));
 }
 
 // Returns 0, or the errno. Never replaces a file, and leaves none behind on failure.
@@ -118,7 +128,10 @@ Exit run_command(const Context& context, const InitArgs&) {
     if (lacks_initializer(s.tool)) return complete_rails_project(s);
     return exit_with(kExitUsage, "syzygy.toml already exists and was not changed; edit it, or remove it first");
   }
-  auto project = migration::detect_project(".", s.dir, source_options(s));
+  const auto layout = SYZYGY_TRY(workflow::or_exit(kExitUsage, flyway_layout(s)));
+  const std::vector<std::string> exclude = layout ? layout->exclude : std::vector<std::string>{};
+  auto project = layout ? migration::DetectedProject{layout->directory, "flyway", layout->evidence.string()}
+                        : migration::detect_project(".", s.dir, source_options(s));
   const std::optional<capture::Preset> preset = preset_for(s, project);
   if (preset)
     project = migration::DetectedProject{s.dir.empty() ? kCapturedDirectory : s.dir, "plain", preset->evidence};
@@ -137,14 +150,16 @@ Exit run_command(const Context& context, const InitArgs&) {
     return exit_with(kExitUsage,
                      "cannot create " + directory + ": " + error.message() + "; check --dir and its permissions");
   }
-  if (const int failed = create_new_file(kConfigurationFile,
-                                         configuration_text(*project, s) + (preset ? capture_section(*preset) : ""))) {
+  if (const int failed = create_new_file(
+          kConfigurationFile, configuration_text(*project, exclude, s) + (preset ? capture_section(*preset) : ""))) {
     return exit_with(kExitUsage, std::string("cannot write syzygy.toml: ") + std::strerror(failed) +
                                      "; run this command in a directory that this user can write to");
   }
   const char* attributes = mark_steps_as_generated() ? "\n.gitattributes marks *.steps as generated" : "";
   std::string notes(facts_of(migration::orm_of_project(project->directory)).required_setting);
   if (!notes.empty()) notes += "\n";
+  if (!exclude.empty())
+    notes += "excluded, because Flyway's locations leave them out: " + sanitize_line(join_text(exclude, ", ")) + "\n";
   if (preset && lacks_initializer(preset->tool)) notes += SYZYGY_TRY(write_initializer(preset->tool));
   const std::string evidence = sanitize_line(project->evidence);
   const std::string next =

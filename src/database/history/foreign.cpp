@@ -57,8 +57,8 @@ std::vector<std::string> versions_in(const ForeignHistory& theirs, const std::ve
 // Which steps a table records as applied. Indexed, because both sides may have thousands.
 class RecordedVersions {
  public:
-  RecordedVersions(const ForeignHistory& theirs, const std::vector<KnownStep>& directory)
-      : theirs_(theirs), repeatables_(theirs.repeatables.begin(), theirs.repeatables.end()) {
+  RecordedVersions(const ForeignHistory& theirs, const std::vector<KnownStep>& directory) : theirs_(theirs) {
+    for (const auto& [script, checksum] : theirs.repeatables) repeatables_[file_name(script)] = checksum;
     for (const std::string& version : versions_in(theirs, directory)) {
       keys_.insert(step_key(StepId{version}));
       if (theirs.cumulative && (highest_.empty() || compare_ids(version, highest_) > 0)) highest_ = version;
@@ -66,7 +66,10 @@ class RecordedVersions {
   }
 
   [[nodiscard]] bool applied(const KnownStep& step) const {
-    if (step.repeatable) return repeatables_.contains({step.script, step.checksum});
+    if (step.repeatable) {
+      const auto latest = repeatables_.find(file_name(step.script));
+      return latest != repeatables_.end() && latest->second == step.checksum;
+    }
     if (in_baseline(step)) return true;
     if (theirs_.cumulative) return !highest_.empty() && compare_ids(step.id.value, highest_) <= 0;
     return keys_.contains(step_key(step.id));
@@ -79,10 +82,13 @@ class RecordedVersions {
   }
 
  private:
+  // Flyway's path begins at a location, which may be a folder of the directory.
+  static std::string file_name(const std::string& script) { return script.substr(script.rfind('/') + 1); }
+
   const ForeignHistory& theirs_;
   std::set<std::string> keys_;
-  std::string highest_;  // for a cumulative table
-  std::set<std::pair<std::string, std::string>> repeatables_;
+  std::string highest_;                             // for a cumulative table
+  std::map<std::string, std::string> repeatables_;  // the latest checksum of each file
 };
 
 // The first applied version that the directory lacks, which suggests another application or an older image.

@@ -268,10 +268,12 @@ Result<Marked> read_one(const Listing& listing, const SourceFile& file, Dialect 
 std::optional<Migration> written_in_java(const Listing& listing, const std::string& file_name) {
   for (const std::string_view ending : {".java", ".kt", ".class"}) {
     const auto name = parse(file_name, ending);
-    if (!name || name->prefix != 'V') continue;
+    if (!name || name->prefix != 'V' || name->description.contains('$')) continue;  // a nested class
     const SourceFile file{file_name, listing.path / file_name, {}, {}};
-    const auto why = bad_name(file, "a migration written in " + std::string(ending == ".kt" ? "Kotlin" : "Java") +
-                                        ", which only a program that contains it can run; write it as SQL");
+    const auto why = bad_name(
+        file, "a migration written in " + std::string(ending == ".kt" ? "Kotlin" : "Java") +
+                  ", which only a program that contains it can run; write it as SQL, or finish the earlier migrations, "
+                  "run flyway migrate -target=VERSION with its version, and then syzygy history adopt");
     return only_known(file, {name->version, name->description}, why.error());
   }
   return std::nullopt;

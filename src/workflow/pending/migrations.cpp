@@ -19,6 +19,7 @@
 #include "workflow/pending/amended_steps.h"
 #include "workflow/pending/half_finished.h"
 #include "workflow/pending/local_database.h"
+#include "workflow/pending/pending_java.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/text/messages.h"
@@ -154,6 +155,8 @@ Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   migration::Project project = migration::project_of(*listing, source);
   listing = migration::Listing{};  // its texts may be large
   migrations.format_ = project.format;
+  if (project.format == migration::kFlyway.name)
+    migrations.java_ = migration::find_java_migrations(config.dir, source.dialect, config.left_out);
   migrations.options_ = target_options(context, reach);
   migrations.options_.schemas = schemas_for(context, project);
   migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(config.database),
@@ -280,6 +283,7 @@ Result<CurrentPlan> Migrations::read_plan_to_apply() {
   }
   if (!snapshot) return std::unexpected(snapshot.error());
   auto current = SYZYGY_TRY(plan_for(std::move(*snapshot)));
+  SYZYGY_TRY(check_java(current.snapshot));
   SYZYGY_TRY(check_applicable(current.plan));
   return current;
 }
@@ -287,6 +291,10 @@ Result<CurrentPlan> Migrations::read_plan_to_apply() {
 Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) const {
   SYZYGY_TRY(migration::check_stage_order(plan, options_.command_flags));
   return migration::check_tool_steps(plan, directory_, tool_rules_);
+}
+
+Result<void> Migrations::check_java(const history::Snapshot& snapshot) const {
+  return check_no_pending_java(java_, directory_, snapshot, request_);
 }
 
 Result<void> Migrations::await_replicas(const Context& context) {

@@ -93,6 +93,7 @@ class Migrations {
   [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
   // The checks of a plan that is about to be applied.
   [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan) const;
+  [[nodiscard]] Result<void> check_java(const history::Snapshot& snapshot) const;  // see pending_java.h
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
   // The failure's message for this process's user, with the command that records a migration that was run by hand.

@@ -38,7 +38,11 @@ std::set<StepId> texts_replaced_by_flyway(const std::vector<const migration::Mig
   if (kept == snapshot.foreign.end()) return replaced;
   for (const migration::Migration* one : texts) {
     const bool has_run = std::ranges::count(snapshot.recorded_ahead, one->id) == 0;
-    if (has_run && kept->replaced_repeatables.contains({one->script, one->checksum})) replaced.insert(one->id);
+    // Flyway's path begins at a location, which may be a folder of the directory.
+    const auto is_it = [&](const auto& row) {
+      return row.second == one->checksum && ("/" + one->script).ends_with("/" + row.first);
+    };
+    if (has_run && std::ranges::any_of(kept->replaced_repeatables, is_it)) replaced.insert(one->id);
   }
   return replaced;
 }

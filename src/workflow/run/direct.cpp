@@ -275,6 +275,7 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
           "\nTo revert it and apply the new version, run: " + migration::suggest(migration::suggested::kRedo, flags);
     }
     if (!plan) return plan;
+    SYZYGY_TRY(migrations.check_java(snapshot));
     SYZYGY_TRY(migrations.check_applicable(*plan));
     if (!std::exchange(is_first_plan, false)) return plan;
     SYZYGY_TRY(admit_release(context, migrations.directory(), *plan,

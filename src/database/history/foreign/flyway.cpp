@@ -15,7 +15,7 @@ db::Sql<void> read_flyway(db::Driver& db, ForeignHistory& history) {
   const std::string repeatables =
       "select script, checksum, case when installed_rank = (select max(installed_rank) from {table} g where g.version "
       "is null and g.script = f.script and g.success) then 'last' else '' end from {table} f where success and version "
-      "is null and type = 'SQL'";
+      "is null and type in ('SQL', 'JDBC') order by installed_rank";
   const auto all = SYZYGY_TRY(ask_all(
       db, history.table,
       {"select version from {table} f where success and version is not null and type not in " + baselines +
