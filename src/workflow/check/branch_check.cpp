@@ -24,8 +24,10 @@
 #include "migration/source/text.h"
 #include "migration/sql/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
+#include "workflow/check/java_checks.h"
 #include "workflow/check/merged_checks.h"
 #include "workflow/check/rails_checks.h"
+#include "workflow/check/repeatable_checks.h"
 #include "workflow/check/stale_steps.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
@@ -138,9 +140,11 @@ std::vector<bool> pending_of(const Config& config, const std::vector<migration::
 }
 
 migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector<migration::Migration>& migrations,
-                                         const BranchFiles& files, const CheckOptions& args) {
+                                         const BranchFiles& files, const CheckOptions& args,
+                                         const std::vector<migration::Migration>& repeatables) {
   migration::VerdictOptions options = verdict_options(config);
   options.orm = migration::orm_of_project(config.dir);
+  options.repeatables = repeatables;
   options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
   return project_verdict(migrations, pending_of(config, migrations, files), options);
 }
@@ -224,7 +228,7 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
   };
   auto before = migration::make_plan(migrations, applied, request);
   if (!before) {
-    verdict.problems.push_back(problem_of(before.error()));
+    verdict.problems.push_back(problem_of_plan(config, migrations, before.error()));
     return false;
   }
   const auto check_tool_steps = [&](const migration::MigrationPlan& plan) {
@@ -323,12 +327,21 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
       SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
   std::ranges::copy(stale, std::back_inserter(report.problems));
   if (!stale.empty()) return report;  // objections to such steps would only mislead
+  const auto format = migration::choose_format(listing, config.format);
+  if (format && *format == &migration::kFlyway) {
+    const auto java = SYZYGY_TRY(or_exit(kExitUsage, check_java_migrations(config, report.base)));
+    std::ranges::copy(java, std::back_inserter(report.problems));
+    options.repeatables = SYZYGY_TRY(or_exit(kExitUsage, repeatables_of_base(config, report.base, files, listing)));
+    const auto conflicts =
+        check_repeatables(config, *migrations, pending_of(config, *migrations, files), options.repeatables);
+    std::ranges::copy(conflicts, std::back_inserter(report.problems));
+    if (!conflicts.empty()) return report;  // their fixes change the stages
+  }
   if (make_plans(config, *migrations, files, report)) {
-    const auto format = migration::choose_format(listing, config.format);
-    judge_branch(config, *migrations, files, branch_verdict(config, *migrations, files, args),
+    judge_branch(config, *migrations, files, branch_verdict(config, *migrations, files, args, options.repeatables),
                  format ? std::string((*format)->name) : "", options, report);
   } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
-    put_verdict_first(branch_verdict(config, *migrations, files, args), *migrations, report);
+    put_verdict_first(branch_verdict(config, *migrations, files, args, options.repeatables), *migrations, report);
   }
   std::ranges::move(check_rails_columns(config, report.base, *migrations, pending_of(config, *migrations, files)),
                     std::back_inserter(report.problems));
@@ -336,6 +349,8 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
 }
 
 void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckReport& report) {
+  // Such a conflict is the cause of what `split` refuses, and has the fix that works.
+  if (std::ranges::count(report.problems, kRepeatableConflict, &CheckProblem::reason) > 0) return;
   using Kind = migration::Fix::Kind;
   const auto is_answer = [](const migration::Fix& fix) {
     return fix.kind == Kind::kSplit || fix.kind == Kind::kIgnore;
