@@ -21,9 +21,22 @@ const Analysis* AnalysisCache::find(std::string_view statement) {
 
 void AnalysisCache::keep(std::string_view statement, const Analysis& analysis) {
   AnalysisCache* const cache = current_cache;
-  if (cache == nullptr || cache->analyses_.size() == kEntriesMax) return;
-  if (cache->text_bytes_ + statement.size() > kTextBytesMax) return;
+  if (cache == nullptr || !cache->has_room_for(statement)) return;
   if (cache->analyses_.try_emplace(std::string(statement), analysis).second) cache->text_bytes_ += statement.size();
+}
+
+RowWrites AnalysisCache::writes(std::string_view code, int depth, const std::function<RowWrites()>& read) {
+  AnalysisCache* const cache = current_cache;
+  if (cache == nullptr) return read();
+  std::pair key(depth, std::string(code));
+  if (const auto found = cache->writes_.find(key); found != cache->writes_.end()) return found->second;
+  if (!cache->has_room_for(code)) return read();
+  cache->text_bytes_ += code.size();
+  return cache->writes_.emplace(std::move(key), read()).first->second;
+}
+
+bool AnalysisCache::has_room_for(std::string_view text) const {
+  return analyses_.size() + writes_.size() < kEntriesMax && text_bytes_ + text.size() <= kTextBytesMax;
 }
 
 }  // namespace syzygy::migration

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/sql/analysis_cache.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
@@ -427,6 +428,15 @@ class CodeReader {
   bool executes_strings_ = false;
 };
 
+RowWrites writes_at_depth(Dialect dialect, std::string_view code, int depth) {
+  const auto read = [&] {
+    RowWrites found;
+    CodeReader(dialect, code, depth, found).read();
+    return found;
+  };
+  return dialect == Dialect::kPostgres ? AnalysisCache::writes(code, depth, read) : read();
+}
+
 }  // namespace
 
 void NamesRead::add(const NamesRead& more) {
@@ -445,16 +455,8 @@ void RowWrites::add(const RowWrites& more) {
   definitions.insert(more.definitions.begin(), more.definitions.end());
 }
 
-RowWrites row_writes_of(Dialect dialect, std::string_view statement) {
-  RowWrites found;
-  CodeReader(dialect, statement, 0, found).read();
-  return found;
-}
+RowWrites row_writes_of(Dialect dialect, std::string_view statement) { return writes_at_depth(dialect, statement, 0); }
 
-RowWrites row_writes_of_body(Dialect dialect, std::string_view body) {
-  RowWrites found;
-  CodeReader(dialect, body, 1, found).read();
-  return found;
-}
+RowWrites row_writes_of_body(Dialect dialect, std::string_view body) { return writes_at_depth(dialect, body, 1); }
 
 }  // namespace syzygy::migration
