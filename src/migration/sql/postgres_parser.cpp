@@ -155,10 +155,10 @@ Parsed parse_with(Parser parser, std::string_view text) {
       &task);
   pthread_attr_destroy(&attributes);
   if (refused != 0) {
-    return std::unexpected(NotParsed{NotParsed::Why::kTooLarge,
-                                     "has " + std::to_string(copy.size()) +
-                                         " bytes, too large to analyse in the memory that this process may use",
-                                     0});
+    return std::unexpected(NotParsed{
+        NotParsed::Why::kTooLarge,
+        "has " + std::to_string(copy.size()) + " bytes, too large to analyse in the memory that this process may use",
+        0});
   }
   pthread_join(thread, nullptr);
   if (task.thrown) std::rethrow_exception(task.thrown);
