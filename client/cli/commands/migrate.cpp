@@ -46,6 +46,7 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
       workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kToRead : workflow::Reach::kWithRetries)));
   if (args.plan_only) {
     auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
+    if (const auto java = opened.check_java(current.snapshot); !java) context.reporter.warn(java.error().message);
     preview_release(context, opened.directory(), current.plan,
                     std::bind_front(&applier::Target::holds_data, &opened.target()));
     return show_plan(context, opened.describe(), current.plan);
