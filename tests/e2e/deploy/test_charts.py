@@ -252,9 +252,12 @@ class RenderedTest(unittest.TestCase):
 
     def test_the_daemon_listens_on_ipv4_and_ipv6(self) -> None:
         manifests = charts.render("syzygyd", "syzygyd", "insecure=true,expireAfter=30m")
-        with closing(Pod(pod_of(of_kind(manifests, "StatefulSet")), {}, {}, replace={":7410": ":0", ":7411": ":0"})) as pod:
+        spec = {**pod_of(of_kind(manifests, "StatefulSet")), "volumes": [{"name": "state"}]}  # the controller adds the claim
+        with closing(Pod(spec, {}, {}, replace={":7410": ":0", ":7411": ":0"})) as pod:
             daemon = pod.start()
-            ports = wait_until("the daemon serves", lambda: re.search(r"http=:([1-9]\d*) grpc=:(\d+)", daemon.output()))
+            wait_until("the daemon serves or exits", lambda: "serving" in daemon.output() or not daemon.running())
+            ports = re.search(r"http=:([1-9]\d*) grpc=:(\d+)", daemon.output())
+            assert ports, daemon.output()
             for host in loopback_hosts():
                 for port in ports.groups():
                     socket.create_connection((host, int(port)), BOUND).close()
