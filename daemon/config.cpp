@@ -166,6 +166,9 @@ std::vector<Setting> settings() {
        duration([](Config& c) -> Duration& { return c.rounds.wait_default; })},
       {"presence-lease", "DURATION", "how long an instance may not report before it is considered silent [90s]", rules,
        duration([](Config& c) -> Duration& { return c.rounds.presence_lease; }, Duration{1'000})},
+      {"expire-after", "DURATION",
+       "how long until a silent instance counts as stopped, unless its target sets that [0: never]", rules,
+       duration([](Config& c) -> Duration& { return c.rounds.expire_after; }, Duration{0})},
       {"barrier-lease", "DURATION", "the same as --lease, for plain barriers [60s]", rules,
        duration([](Config& c) -> Duration& { return c.barriers.lease; }, Duration{100})},
       {"barrier-linger", "DURATION", "the same as --linger, for plain barriers [10m]", rules,
@@ -256,8 +259,8 @@ Result<void> set_kinds(notify::Receiver& receiver, const std::vector<std::string
     const auto found = std::ranges::find(notify::kKinds, kind);
     if (found == notify::kKinds.end() || kind == "test") {
       return bad(
-          "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill "
-          "or incompatible, not \"" +
+          "kinds must be waits, lost, failed, indeterminate, applied, gate, stuck, overdue, rejected, backfill, "
+          "store or incompatible, not \"" +
           ascii_excerpt(kind) + "\"");
     }
     receiver.kinds.push_back(static_cast<notify::Kind>(found - notify::kKinds.begin()));

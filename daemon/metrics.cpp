@@ -48,6 +48,9 @@ class TargetSeries {
         of.incompatible_targets);
     add(target, "stuck", "1 while the target counts in syzygy_stuck_targets.", of.stuck_targets);
     add(target, "failed", "1 while the target counts in syzygy_failed_targets.", of.failed_targets);
+    add(target, "store_lost",
+        "1 for 24 hours after the store was lost or restored, or until an operator pauses or resumes.",
+        of.targets_with_lost_store);
     add(target, "rejected_regions", "Regions whose sidecar reports are being rejected.", of.rejected_regions);
     add(target, "silent_instances", "Instances that stopped reporting and may still be running.", of.silent_instances);
     add(target, "wait_seconds", "Longest current wait of a party, excluding holds and pauses.", of.oldest_wait);

@@ -40,6 +40,7 @@ void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
     if (alert.is_stuck() && alert.from <= now) stuck = true;
     if (alert.kind == Kind::kFailed) ++all.failed_targets;
     if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
+    if (alert.kind == Kind::kStoreLost && age < api::kStoreLossLasts) ++all.targets_with_lost_store;
     if (alert.kind == Kind::kRejected) ++all.rejected_regions;
     if (alert.kind == Kind::kWaiting) all.oldest_wait = std::max(all.oldest_wait, age);
     if (alert.kind == Kind::kOverdue) all.oldest_pending_post_deploy = std::max(all.oldest_pending_post_deploy, age);

@@ -25,6 +25,7 @@ class TargetGauges {
     std::size_t stuck_targets = 0;  // with the default patience
     std::size_t failed_targets = 0;
     std::size_t incompatible_targets = 0;
+    std::size_t targets_with_lost_store = 0;
     std::size_t rejected_regions = 0;
     std::size_t silent_instances = 0;
     Duration oldest_wait{0};

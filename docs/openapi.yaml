@@ -1316,6 +1316,9 @@ components:
         at:
           type: string
           format: date-time
+        wasSilent:
+          type: boolean
+          description: "`at` is when a silent instance was confirmed to have stopped, or expired"
     GateMode:
       type: string
       description: "GATE_MODE_UNSPECIFIED: in a request: no change. GATE_MODE_ENFORCE: the default; open where no presence was ever reported. GATE_MODE_WARN: reports what would block the round, but does not block it."
@@ -1556,7 +1559,15 @@ components:
           $ref: "#/components/schemas/Attention"
         text:
           type: string
-          description: "one or two sentences on one line; times are in the fields below"
+          description: "the whole explanation on one line; times are in the fields below"
+        headline:
+          type: string
+          description: "one sentence. With `reasons`, it replaces `text` on a screen. Empty: show `text`"
+        reasons:
+          type: array
+          description: "to list below the headline"
+          items:
+            type: string
         counts:
           type: array
           description: "short summaries of what is missing"
@@ -1616,6 +1627,9 @@ components:
       properties:
         command:
           type: string
+        recommended:
+          type: boolean
+          description: "it is the next step, or one of its alternatives. If no command has this, the first is"
         does:
           type: string
           description: "a short description of the command's effect"
@@ -1748,7 +1762,7 @@ components:
         gateOverride:
           $ref: "#/components/schemas/Waiver"
         paused:
-          description: "present while post-deploy migrations are paused"
+          description: "present while post-deploy migrations are paused; it has steps if their revert caused the pause"
           allOf:
             - $ref: "#/components/schemas/Waiver"
         compatible:

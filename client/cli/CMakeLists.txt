@@ -12,7 +12,7 @@ syzygy_library(syzygy_cli_portable
   commands/check.cpp commands/explain.cpp commands/init.cpp commands/lint.cpp commands/new.cpp commands/plan.cpp commands/split.cpp commands/withdraw.cpp
   lint/output.cpp lint/report.cpp
   output/check_report.cpp output/container.cpp output/line_diff.cpp output/progress_reporter.cpp output/question.cpp output/result.cpp output/row_report.cpp
-  run/process_exit.cpp)
+  run/process_exit.cpp reason.cpp)
 target_link_libraries(syzygy_cli_portable PUBLIC syzygy_cli_settings syzygy_workflow_portable syzygy_verify_rules Boost::json)
 if(SYZYGY_PORTABLE OR BUILD_TESTING)
   add_executable(syzygy-portable portable_main.cpp)

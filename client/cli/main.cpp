@@ -12,6 +12,7 @@
 #include "client/cli/output/progress_reporter.h"
 #include "client/cli/output/terminal.h"
 #include "client/cli/program.h"
+#include "client/cli/reason.h"
 #include "client/cli/run/process_exit.h"
 #include "client/cli/run/signal_token.h"
 #include "workflow/native_database.h"
@@ -62,8 +63,11 @@ int run(syzygy::cli::Invocation& invocation) {
   const SignalToken quit(stop);
   const syzygy::workflow::NativeDatabase database;
   const Context context{{settings, reporter, stop, quit.token(), database}, settings};
-  return conclude(context,
-                  std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments));
+  const auto command = [&] {
+    end_on_signal(begins_with_reading(settings.command));  // the question changes that
+    return std::visit([&](const auto& args) { return run_command(context, args); }, invocation.arguments);
+  };
+  return conclude(context, asking_for_reason(settings, command));
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "client/cli/output/container.h"
 #include "client/cli/output/progress_reporter.h"
 #include "client/cli/program.h"
+#include "client/cli/reason.h"
 #include "workflow/no_database.h"
 
 namespace syzygy::cli {
@@ -21,9 +22,9 @@ BootTime steady_now() {
   return BootTime(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
 }
 
-int run_on_files(const Invocation& invocation, const workflow::NoDatabase& database) {
+int run_on_files(Invocation& invocation, const workflow::NoDatabase& database) {
   constexpr int kColumns = 80;  // only a run that waits draws a status line
-  const Settings& settings = invocation.settings;
+  Settings& settings = invocation.settings;
   ProgressReporter reporter(::isatty(STDERR_FILENO) == 1, kColumns, steady_now);
   const Context context{{settings, reporter, StopSource::never(), {}, database}, settings};
   const auto run = [&]<class Args>(const Args& args) -> Exit {
@@ -33,7 +34,7 @@ int run_on_files(const Invocation& invocation, const workflow::NoDatabase& datab
       return exit_with(kExitUsage, database.refusal(settings.command, "a database or the daemon").error());
     }
   };
-  return conclude(context, std::visit(run, invocation.arguments));
+  return conclude(context, asking_for_reason(settings, [&] { return std::visit(run, invocation.arguments); }));
 }
 
 }  // namespace
@@ -41,7 +42,7 @@ int run_on_files(const Invocation& invocation, const workflow::NoDatabase& datab
 
 int main(int argc, char** argv) {
   using namespace syzygy::cli;
-  const auto run = [&](const Invocation& invocation) {
+  const auto run = [&](Invocation& invocation) {
     return run_on_files(invocation, syzygy::workflow::NoDatabase(container_advice(this_call(argc, argv))));
   };
   return run_program({"none", run}, argc, argv);

@@ -38,6 +38,12 @@ groups:
         annotations:
           summary: '{{ or $labels.target "a target" }} runs a release that is incompatible with the schema'
           runbook: 'Run syzygy status --target {{ or $labels.target "NAME" }} for the release and the region. Deploy a release that has the applied migrations.'
+      - alert: SyzygyStoreLost
+        expr: max by (target) (syzygy_target_store_lost) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "the store of syzygyd was lost or restored, so a pause of {{ $labels.target }} may be gone"
+          runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target {{ $labels.target }} --reason "store lost" now. Otherwise use --resume, which also ends this alert.'
       - alert: SyzygyWaitsLong
         expr: (max by (target) (syzygy_target_wait_seconds) or on () max(syzygy_oldest_wait_seconds)) > 900
         labels: {severity: ticket}
@@ -79,13 +85,13 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: 'a migration of {{ or $labels.target "a target" }} has failed'
-          runbook: 'Run syzygy status --target {{ or $labels.target "NAME" }} for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort.'
+          runbook: 'Run syzygy status --target {{ or $labels.target "NAME" }} for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target {{ or $labels.target "NAME" }} --reason "...".'
       - alert: SyzygyPostDeployOverdue
         expr: (max by (target) (syzygy_target_pending_post_deploy_seconds) or on () max(syzygy_oldest_pending_post_deploy_seconds)) > 3 * 86400
         labels: {severity: ticket}
         annotations:
           summary: 'a post-deploy migration of {{ or $labels.target "a target" }} has been pending for {{ $value | humanizeDuration }} beyond its hold'
-          runbook: 'Run syzygy status --target {{ or $labels.target "NAME" }} to see which region blocks it. If the release was abandoned, run syzygy abort.'
+          runbook: 'Run syzygy status --target {{ or $labels.target "NAME" }} to see which region blocks it. If the release was abandoned, run syzygy abort --target {{ or $labels.target "NAME" }} --reason "...".'
       - alert: SyzygyReportsRejected
         expr: (max by (target) (syzygy_target_rejected_regions) or on () max(syzygy_rejected_regions)) > 0
         labels: {severity: ticket}
@@ -98,7 +104,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: '{{ $value }} instance(s) of {{ or $labels.target "a target" }} stopped reporting and may block post-deploy migrations'
-          runbook: 'Run syzygy presence --target {{ or $labels.target "NAME" }}. After checking that they have stopped, run syzygy presence confirm-gone.'
+          runbook: 'Run syzygy presence --target {{ or $labels.target "NAME" }}. After checking that they have stopped, run syzygy presence confirm-gone REGION --target {{ or $labels.target "NAME" }} --reason "...".'
       - alert: SyzygyBackfillWithoutWorker
         expr: (max by (target) (syzygy_target_backfill_without_worker_seconds) or on () max(syzygy_oldest_backfill_without_worker_seconds)) > 900
         labels: {severity: ticket}

@@ -200,7 +200,7 @@ tests:
           - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
               summary: "a migration of orders has failed"
-              runbook: "Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+              runbook: 'Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target orders --reason "...".'
   - name: SyzygyMigrationFailed, once for each target of several daemons
     interval: 1m
     input_series:
@@ -215,11 +215,11 @@ tests:
           - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
               summary: "a migration of orders has failed"
-              runbook: "Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+              runbook: 'Run syzygy status --target orders for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target orders --reason "...".'
           - exp_labels: {"severity": "ticket", "target": "billing"}
             exp_annotations:
               summary: "a migration of billing has failed"
-              runbook: "Run syzygy status --target billing for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+              runbook: 'Run syzygy status --target billing for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target billing --reason "...".'
   - name: SyzygyMigrationFailed, from an earlier daemon
     interval: 1m
     input_series:
@@ -231,7 +231,7 @@ tests:
           - exp_labels: {"severity": "ticket"}
             exp_annotations:
               summary: "a migration of a target has failed"
-              runbook: "Run syzygy status --target NAME for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort."
+              runbook: 'Run syzygy status --target NAME for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target NAME --reason "...".'
   - name: SyzygyMigrationFailed, not firing
     interval: 1m
     input_series:
@@ -250,7 +250,7 @@ tests:
           - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
               summary: "a post-deploy migration of orders has been pending for 4d 0h 0m 0s beyond its hold"
-              runbook: "Run syzygy status --target orders to see which region blocks it. If the release was abandoned, run syzygy abort."
+              runbook: 'Run syzygy status --target orders to see which region blocks it. If the release was abandoned, run syzygy abort --target orders --reason "...".'
   - name: SyzygyPostDeployOverdue, not firing
     interval: 1m
     input_series:
@@ -302,7 +302,7 @@ tests:
           - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
               summary: "2 instance(s) of orders stopped reporting and may block post-deploy migrations"
-              runbook: "Run syzygy presence --target orders. After checking that they have stopped, run syzygy presence confirm-gone."
+              runbook: 'Run syzygy presence --target orders. After checking that they have stopped, run syzygy presence confirm-gone REGION --target orders --reason "...".'
   - name: SyzygyInstancesSilent, not firing
     interval: 1m
     input_series:
@@ -347,3 +347,16 @@ tests:
       - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyBackfillFailed, exp_alerts: []}
+  - name: a lost store pages until an operator has paused or resumed the target
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_target_store_lost{instance="a", target="orders"}', values: "1 1 stale"}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: SyzygyStoreLost
+        exp_alerts:
+          - exp_labels: {severity: page, target: orders}
+            exp_annotations:
+              summary: "the store of syzygyd was lost or restored, so a pause of orders may be gone"
+              runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target orders --reason "store lost" now. Otherwise use --resume, which also ends this alert.'
+      - {eval_time: 3m, alertname: SyzygyStoreLost, exp_alerts: []}

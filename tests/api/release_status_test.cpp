@@ -267,6 +267,46 @@ TEST_F(ReleaseState, TheFirstWordOfASilentInstanceNamesExpiryAndItsRisk) {
   EXPECT_THAT(cause().next.at(2).command, HasSubstr("presence gate --expire-after"));
 }
 
+TEST_F(ReleaseState, ARollbackAndACrashHaveOneHeadlineAndOneNextStep) {
+  deploy("eu", "v2", "v1");
+  vote("eu");
+  vote("us");
+  wait(2min);
+  start("us", "v2");
+  start("eu", "v1");
+  stop("eu", "v2");
+  const Cause found = cause();
+  EXPECT_THAT(
+      found.sentences,
+      ElementsAre("The release gate holds 0002.", "eu rolled back from v2 to v1.", "1 instance of v1 in eu is running.",
+                  StartsWith("1 instance of v1 in us stopped reporting"), StartsWith("With --expire-after")));
+  ASSERT_EQ(std::ranges::count(found.next, true, &NextCommand::recommended), 1);
+  EXPECT_THAT(std::ranges::find(found.next, true, &NextCommand::recommended)->command, HasSubstr("confirm-gone us"));
+}
+
+TEST_F(ReleaseState, ASuspendedVoteIsNotCounted) {
+  deploy("eu", "v2", "v1");
+  vote("eu");
+  start("eu", "v1");
+  stop("eu", "v2");
+  EXPECT_THAT(cause().counts, ElementsAre("1 missing", "1 suspended"));
+  EXPECT_THAT(cause().here, IsEmpty());
+}
+
+TEST_F(ReleaseState, ALostStoreIsAnAlertForADayButALocalRunIsNot) {
+  const auto alerts_after = [&](std::uint64_t token, Duration later) {
+    round::Join join = join_of("eu", "v1");
+    join.snapshot->token = Token{token};
+    join.snapshot->last_outcome = round::TargetOutcome{RoundId{"earlier"}, Token{token}};
+    round::Record found = round::step(record(), std::vector<round::Command>{join}, record().now, {}).record;
+    found.now = found.now + later;
+    return std::ranges::count(alerts_of(found, kDefaultPatience), Alert::Kind::kStoreLost, &Alert::kind);
+  };
+  EXPECT_EQ(alerts_after(5, 23h), 1);
+  EXPECT_EQ(alerts_after(5, 24h), 0);
+  EXPECT_EQ(alerts_after(1 << 20, 0h), 0);
+}
+
 TEST_F(ReleaseState, AnIncompatibleReleaseNeedsActionForAsLongAsItReports) {
   finish_release();
   start("us", "v1");

@@ -364,6 +364,7 @@ class Oracle {
   std::map<ReleaseName, Instant> gone_;
   Instant unsure_until_;
   bool paused_ = false;
+  bool paused_by_revert_ = false;
   std::optional<Permit> opened_;
   std::optional<Permit> unreported_;
   std::map<std::string, Permit> compatible_;

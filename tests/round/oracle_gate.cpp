@@ -104,7 +104,11 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   if (confirmed) start = std::max(start, unreported_->given);
   const bool lifted = overridden && start <= opened_->given;
   if (hold.count() > 0 && start + hold > now_ && !lifted) found.hold_ends = start + hold;
-  found.lasting = found.lasting || paused_;
+  // A revert's pause "holds neither a revert nor a round whose quorum is complete without votes".
+  std::size_t without_vote = 0;
+  for (const Seat* seat : backers_on_roster(game, 0)) without_vote += seat->vote_until == Instant{} ? 1 : 0;
+  const bool needs_votes = gathers && !reverts(game.plan) && without_vote < game.effective.parties;
+  found.lasting = found.lasting || (paused_ && (needs_votes || !paused_by_revert_));
   return found;
 }
 
@@ -312,6 +316,7 @@ Reply Oracle::run(const SetGate& set) {
   if ((set.open || set.confirm_unreported) && permit_for_waiting().steps.empty()) return no("NOTHING_GATED");
   mode_ = set.mode.value_or(mode_);
   paused_ = set.pause.value_or(paused_);
+  if (set.pause) paused_by_revert_ = false;
   if (set.expire_after) {
     expire_after_ = *set.expire_after;
     expiry_from_ = now_;

@@ -266,7 +266,14 @@ void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
     use_permits(game.plan.steps[i]);
     completed_.erase(change(game.plan.steps[i]));
     if (game.plan.opaque) continue;
-    see_step(game.plan.steps[i]);
+    const Step& step = game.plan.steps[i];
+    const bool was_gated = std::ranges::any_of(stages_, [&](const auto& known) {
+      const bool ran = applied_.contains(known.first) || !is_applied(step.id.value);
+      return known.first.first == step.id.value && ran && known.second != Stage::kPreDeploy;
+    });
+    const bool votes = !votes_.empty() || !pipelines_.empty();
+    if (step.direction == Direction::kDown && was_gated && votes && !paused_) paused_ = paused_by_revert_ = true;
+    see_step(step);
     if (!reverts(game.plan)) continue;
     for (auto& [party, vote] : votes_) vote.contents.listed.empty() ? annul(vote) : revoke(vote);
   }

@@ -180,6 +180,10 @@ class Story {
       settings_.presence_lease = Duration{millis(words.at(0))};
       return {};
     }
+    if (verb == "default-expiry") {
+      settings_.expire_after = Duration{millis(words.at(0))};
+      return {};
+    }
     if (verb == "quiet") {  // another server answers for the store: nothing is granted until then
       settings_.quiet_until.ms = 1'000'000 + millis(words.at(0));
       return {};
@@ -198,6 +202,7 @@ class Story {
       annex.past_runs.clear();
       annex.decided.clear();
       annex.deployers.clear();
+      annex.default_expiry.declined = false;
       return {};
     }
     if (verb == "backup") {

@@ -1,6 +1,7 @@
 // syzygy abandon: takes back the applied steps of a half-finished migration, under the fence and without a daemon.
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/run_result.h"
+#include "client/cli/reason.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/run/take_back.h"
 
@@ -14,7 +15,7 @@ Exit run_command(const Context& given, const AbandonArgs& args) {
   if (settings.local) {
     settings.target.clear();
   } else {
-    SYZYGY_TRY(require(settings.reason, "--reason", "the conversion fails on old rows"));
+    SYZYGY_TRY(require_reason(settings, "the conversion fails on old rows"));
   }
   const Context context = given.with(settings);
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));

@@ -8,6 +8,7 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
+#include "client/cli/reason.h"
 #include "workflow/repair/resolve.h"
 #include "workflow/run/driver.h"
 #include "workflow/text/next_command.h"
@@ -32,7 +33,7 @@ bool in_a_round(const v1::Target& target, const std::string& incarnation) {
 
 Exit run_command(const Context& context, const SeverArgs& args) {
   SYZYGY_TRY(require(context.settings.target, "--target", "orders-prod"));
-  SYZYGY_TRY(require(context.settings.reason, "--reason", "wrong plan"));
+  SYZYGY_TRY(require_reason(context.settings, "wrong plan"));
   const auto client = SYZYGY_TRY(open_client(context));
   v1::SeverRequest request;
   *request.mutable_request() = fresh_request();
@@ -70,7 +71,7 @@ Exit run_command(const Context& context, const LeaveArgs& args) {
 Exit run_command(const Context& context, const ResolveArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
-  SYZYGY_TRY(require(s.reason, "--reason", "verified that the index is built"));
+  SYZYGY_TRY(require_reason(s, "verified that the index is built"));
   const auto target = SYZYGY_TRY(resolve_round(context, args, connector(context)));
   show(context, target);
   return kExitOk;

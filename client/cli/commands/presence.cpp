@@ -11,6 +11,7 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/gate_report.h"
 #include "client/cli/output/json.h"
+#include "client/cli/reason.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/messages.h"
 
@@ -85,7 +86,7 @@ Exit list(const Context& context) {
 // `feature` names the request if older daemons do not support it.
 Exit set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.reason, "--reason", "the node was deleted"));
+  SYZYGY_TRY(require_reason(s, request.confirm_gone().empty() ? "incident 4711" : "the node was deleted"));
   const auto client = SYZYGY_TRY(open_client(context));
   *request.mutable_request() = fresh_request();
   request.set_target(s.target);

@@ -1,4 +1,5 @@
 // syzygy run: waits for a release's migrations, then runs one instance of the application and reports it until it ends.
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -13,6 +14,8 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kBriefFinalReportMax{1'500};
+// Outlasts a restart of the daemon, and ends before docker stop kills the container at 10 s.
+constexpr Duration kStoppedRunReportMax{8'000};
 
 // nullopt without --dir.
 Result<std::optional<std::vector<migration::Migration>>> read_release(const Context& context) {
@@ -41,7 +44,7 @@ Attempt<void> admit_instance(const Context& context, const RunArgs& args, Instan
   return check.confirm(instance.was_reported());
 }
 
-Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance) {
+Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, bool& was_stopped) {
   Waker changed;
   Supervisor application(changed);
   // From here on, signals go to the application. One that came earlier is seen only by this check.
@@ -61,6 +64,7 @@ Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter&
     }
     instance.step(&application.ended());
   }
+  was_stopped = application.was_asked_to_stop();
   return application.code();
 }
 
@@ -72,9 +76,14 @@ Exit run_command(const Context& context, const RunArgs& args) {
   if (const auto kept = instance.prepare(); !kept) return exit_with(kept.error());
   Duration end_within = InstanceReporter::kFinalReportMax;
   const auto admitted = admit_instance(context, args, instance, end_within);
+  bool was_stopped = false;
   // A failure is printed before the final report, which may take a while.
-  const int code =
-      conclude(context, admitted ? run_instance(context, args, instance) : std::unexpected(admitted.error()));
+  const int code = conclude(
+      context, admitted ? run_instance(context, args, instance, was_stopped) : std::unexpected(admitted.error()));
+  if (was_stopped || context.stop.signal() != 0) {
+    // An instance that no daemon has accepted blocks nothing.
+    end_within = instance.was_reported() ? kStoppedRunReportMax : std::min(end_within, kStoppedRunReportMax);
+  }
   instance.end(end_within);
   return code;
 }

@@ -16,6 +16,8 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kProcessPoll{500};  // polling interval for the application's process
+// Outlasts a restart of the daemon, and ends before Kubernetes kills the pod at 30 s.
+constexpr Duration kStoppedSidecarReportMax{20'000};
 
 class Sidecar {
  public:
@@ -34,12 +36,16 @@ class Sidecar {
       if (!instance_.permission().empty()) allow_start();
       rest();
     }
-    instance_.end(InstanceReporter::kFinalReportMax);
+    if (!persists() && instance_.has_instance()) instance_.end(InstanceReporter::kFinalReportMax);
+    if (persists()) instance_.end(kStoppedSidecarReportMax);  // also if the signal came during an earlier attempt
     return kExitOk;
   }
 
  private:
   [[nodiscard]] bool watches() const { return !args_.process.empty() || !args_.pid_file.empty(); }
+
+  // Whether to wait out a restart of the daemon. An instance that no daemon has accepted blocks nothing.
+  [[nodiscard]] bool persists() const { return context_.stop.signal() != 0 && instance_.was_reported(); }
 
   Attempt<void> prepare() {
     if (const auto kept = instance_.prepare(); !kept) return exit_with(kept.error());
@@ -85,7 +91,7 @@ class Sidecar {
     if (runs || !seen_) return true;
     seen_ = false;
     context_.reporter.info("the application has exited");
-    if (!args_.pid_file.empty()) return false;
+    if (!args_.pid_file.empty() || context_.stop.signal() != 0) return false;
     instance_.end(InstanceReporter::kAttempt);
     return true;
   }

@@ -86,7 +86,10 @@ Exit one(const Context& context, Client& client, Detail detail) {
   const v1::TargetActivity reported = listed.empty() ? v1::TargetActivity() : listed.front();
   if (context.settings.output != "json") {
     if (target.cause().state() == v1::ROUND_STATE_GATHERING) {  // other causes may quote SQL
-      target.mutable_cause()->set_text(in_region_terms(context.settings, target.cause().text()));
+      v1::Cause& cause = *target.mutable_cause();
+      cause.set_text(in_region_terms(context.settings, cause.text()));
+      cause.set_headline(in_region_terms(context.settings, cause.headline()));
+      for (std::string& reason : *cause.mutable_reasons()) reason = in_region_terms(context.settings, reason);
     }
     const auto complete = command_completer(context.settings);
     const std::string activity = activity_report(to_show(reported, detail), complete);

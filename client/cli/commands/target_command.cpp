@@ -6,6 +6,7 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
+#include "client/cli/reason.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/text/next_command.h"
@@ -59,7 +60,7 @@ Exit excuse(const Context& context, const TargetArgs& args) {
   if (args.excuse_end == (args.excuse_for.count() > 0)) {
     return exit_with(kExitUsage, "pass either a duration, such as --for 2h, or --end to end the excuse now");
   }
-  if (!args.excuse_end) SYZYGY_TRY(require(s.reason, "--reason", "region down"));
+  if (!args.excuse_end) SYZYGY_TRY(require_reason(s, "region down"));
   v1::SetTargetRequest request;
   request.mutable_excuse()->set_party(args.excuse_party);
   request.set_new_name(args.new_name);
@@ -71,7 +72,7 @@ Exit excuse(const Context& context, const TargetArgs& args) {
 Exit rebind(const Context& context) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require(s.reason, "--reason", "restored from backup"));
+  SYZYGY_TRY(require_reason(s, "restored from backup"));
   db::TargetOptions options = target_options(context);
   options.lock_attempts = kRebindAttempts;
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, without_reason(applier::open_target(s.database, options))));

@@ -2,10 +2,10 @@
 #include <boost/json.hpp>
 
 #include "base/escaping.h"
-#include "base/text.h"
 #include "capture/rails.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/output/result.h"
+#include "client/cli/reason.h"
 #include "workflow/edit/withdraw.h"
 
 namespace syzygy::cli {
@@ -13,7 +13,8 @@ namespace syzygy::cli {
 Exit run_command(const Context& context, const WithdrawArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_directory(context));
-  if (trim(s.reason).empty() || sanitize_line(s.reason) != s.reason) {
+  SYZYGY_TRY(require_reason(s, "the mobile app still reads fax"));
+  if (sanitize_line(s.reason) != s.reason) {
     return exit_with(kExitUsage, R"(--reason is required, as one line: --reason "the mobile app still reads fax")");
   }
   const auto done = SYZYGY_TRY(withdraw_migrations(context, args));

@@ -122,8 +122,8 @@ std::vector<std::string> gate_notes(const v1::Target& target) {
     add("the release gate's mode is off: running releases are not checked (" + target.gate_reason() + ")");
   }
   if (target.has_paused()) {
-    add("paused: no post-deploy migration runs, since " + workflow::time_text(target.paused().at()) +
-        waiver_author(target.paused()));
+    add(std::string("paused: no post-deploy migration runs") + (target.paused().steps().empty() ? "" : " on votes") +
+        ", since " + workflow::time_text(target.paused().at()) + waiver_author(target.paused()));
   }
   if (target.has_gate_override()) add(override_note(target.gate_override()));
   if (target.has_expire_after()) {

@@ -9,7 +9,6 @@
 #include "workflow/edit/split_answers.h"
 
 namespace syzygy::cli {
-namespace {
 
 std::string typed_line(const std::string& prompt, std::istream& in, std::ostream& out) {
   out << prompt << std::flush;
@@ -17,6 +16,8 @@ std::string typed_line(const std::string& prompt, std::istream& in, std::ostream
   std::getline(in, line);
   return sanitize_line(trim(line, " \t\r"));
 }
+
+namespace {
 
 // False if `text` ends with the placeholder, and nothing is typed for it.
 bool fill_in(std::string& text, std::string_view placeholder, const char* prompt, std::istream& in, std::ostream& out) {

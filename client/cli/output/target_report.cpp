@@ -29,33 +29,60 @@ std::string attention_title(v1::Attention attention) {
   }
 }
 
-// Votes have no process that could time out.
-std::string cause_with_expiry(const v1::Target& target, const workflow::CommandCompleter& complete) {
-  v1::Cause cause = target.cause();
+// Empty unless a round is gathering. Votes have no process that could time out.
+std::string deadline_text(const v1::Target& target) {
+  const v1::Cause& cause = target.cause();
+  if (cause.state() != v1::ROUND_STATE_GATHERING || !cause.has_gives_up_at()) return "";
   const auto round = std::ranges::find(target.rounds(), cause.round_id(), &v1::Round::id);
   const auto waits = [](const v1::Member& member) {
     return !member.absent() && member.standing() == v1::Member::STANDING_COUNTED;
   };
-  if (round == target.rounds().end() || !cause.has_gives_up_at() || std::ranges::any_of(round->members(), waits)) {
-    return workflow::cause_text(cause, complete);
-  }
-  const std::string expires = workflow::time_text(cause.gives_up_at());
-  cause.clear_gives_up_at();
-  return workflow::cause_text(cause, complete) + "\nThe first vote expires at " + expires + ", unless it is renewed.";
+  const std::string at = workflow::time_text(cause.gives_up_at());
+  if (round == target.rounds().end() || std::ranges::any_of(round->members(), waits)) return "Times out at " + at + ".";
+  return "The first vote expires at " + at + ", unless it is renewed.";
 }
 
-std::string report_heading(const v1::Target& target, const workflow::CommandCompleter& complete) {
+// One sentence, and the others as a list. A released daemon sends only the text.
+std::string cause_lines(const v1::Target& target) {
+  const v1::Cause& cause = target.cause();
+  std::string out;
+  const auto add = [&](const std::string& sentence) {
+    if (!sentence.empty()) out += (out.empty() ? "  " : "  - ") + escape_controls(sentence) + "\n";
+  };
+  if (cause.state() == v1::ROUND_STATE_GATHERING && cause.has_next_attempt_at()) {
+    add("The hold ends at " + workflow::time_text(cause.next_attempt_at()) + ".");
+  }
+  add(cause.headline().empty() ? cause.text() : cause.headline());
+  for (const std::string& reason : cause.reasons()) add(reason);
+  add(deadline_text(target));
+  return out;
+}
+
+struct CommandLines {
+  std::string next_step;
+  std::string others;
+};
+
+CommandLines command_lines(const v1::Cause& cause, const workflow::CommandCompleter& complete) {
+  const bool recommends = std::ranges::any_of(cause.next(), &v1::NextCommand::recommended);
+  CommandLines lines;
+  for (const v1::NextCommand& next : cause.next()) {
+    // A released daemon does not say which of its commands are alternatives.
+    const bool is_next = recommends ? next.recommended() : lines.next_step.empty() || cause.headline().empty();
+    std::string& out = is_next ? lines.next_step : lines.others;
+    if (out.empty()) out = is_next ? "  Next step\n" : "  Other commands\n";
+    out += "    " + escape_controls(next.does()) + ": " + complete(next) + "\n";
+  }
+  return lines;
+}
+
+std::string report_heading(const v1::Target& target) {
   const v1::Cause& cause = target.cause();
   const bool urgent = cause.attention() == v1::ATTENTION_NEEDS_SOMEBODY;
   std::string out = fmt::format(
       "{}: {}\n", escape_controls(target.name()),
       urgent || cause.label().empty() ? attention_title(cause.attention()) : escape_controls(cause.label()));
-  if (!cause.text().empty()) {
-    std::string text = "  " + cause_with_expiry(target, complete);
-    for (std::size_t at = text.find('\n'); at != std::string::npos; at = text.find('\n', at + 1))
-      text.insert(at + 1, "  ");
-    out += text + "\n";
-  }
+  out += cause_lines(target);
   if (target.frozen()) {
     out +=
         "  FROZEN: the target's record is damaged, violates an invariant or was written by a newer syzygyd; see the "
@@ -176,9 +203,11 @@ std::string listed_state(const v1::TargetSummary& target) {
 
 std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete, Detail detail,
                           const std::string& first) {
-  std::string out = report_heading(target, complete);
-  for (const std::string& section : {first, release_lines(target.release_status()), region_lines(target),
-                                     detail == Detail::kVerbose ? verbose_rounds(target) : brief_rounds(target)}) {
+  std::string out = report_heading(target);
+  const CommandLines commands = command_lines(target.cause(), complete);
+  for (const std::string& section :
+       {commands.next_step, first, release_lines(target.release_status()), region_lines(target),
+        detail == Detail::kVerbose ? verbose_rounds(target) : brief_rounds(target), commands.others}) {
     if (!section.empty()) out += "\n" + section;
   }
   return out;

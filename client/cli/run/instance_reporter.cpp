@@ -19,6 +19,7 @@ namespace {
 
 constexpr Duration kAskedAgain{2'000};     // while the application is held back
 constexpr Duration kAttemptMin{200};       // minimum time for a report, even past --start-within
+constexpr Duration kLastAttempts{1'000};   // the final part of the time for reporting an end
 constexpr Duration kRefusedAgain{60'000};  // retry interval while the connection settings are unusable
 
 }  // namespace
@@ -63,16 +64,33 @@ void InstanceReporter::begin(BootTime unanswered_since) {
   attend_at_ = BootClock::now();
 }
 
-void InstanceReporter::end(Duration within) {
-  if (instance_.empty()) return;
+bool InstanceReporter::report_end(Duration within) {
   v1::AttendRequest last = request();
   last.set_ended(true);
   Client* const daemon = client();
-  const bool delivered = daemon != nullptr && daemon->attend(last, Bound{plus(BootClock::now(), within), nullptr});
-  if (delivered) {
+  if (daemon == nullptr) return false;
+  // The client's pauses grow to seconds, so one call would miss a daemon that returns shortly before the limit.
+  const BootTime now = BootClock::now();
+  if (within >= kAttempt) {
+    const auto answer = daemon->attend(last, Bound{plus(now, within - kLastAttempts), nullptr});
+    if (answer || !may_heal(answer.error())) return answer.has_value();
+  }
+  return daemon->attend(last, Bound{plus(now, within), nullptr}).has_value();
+}
+
+void InstanceReporter::end(Duration within) {
+  const bool is_retry = owes_end_ && instance_.empty();
+  if (is_retry) {
+    instance_ = earlier_.front();
+    earlier_.erase(earlier_.begin());
+  }
+  if (instance_.empty()) return;
+  owes_end_ = !report_end(within);
+  if (!owes_end_) {
+    if (is_retry) context_.reporter.info("reported that this instance has stopped; no confirmation is needed");
     if (!earlier_.empty()) earlier_.pop_back();
   } else {
-    if (reported_) {
+    if (reported_ && !is_retry) {
       context_.reporter.warn(
           "could not report that this instance has stopped, so the release gate counts it as running. " +
           std::string(instance_file_.empty() ? "Run"

@@ -38,7 +38,7 @@ class InstanceReporter {
   void begin(BootTime unanswered_since = BootClock::now());
   // Until the daemon has answered once, the application may start after `within` instead of `start_within`.
   void hurry(Duration within) { patience_ = within; }
-  // Reports the end of the instance, if there is one.
+  // Reports the end of the instance, if there is one, or if the last call could not.
   void end(Duration within);
 
   // `stop` interrupts a report; the default is the context's.
@@ -55,6 +55,7 @@ class InstanceReporter {
 
   [[nodiscard]] v1::AttendRequest request() const;
   void attend(const StopSource& stop);
+  bool report_end(Duration within);
   void refused(const Error& error);
   void accepted(const v1::AttendResponse& answer);
   void permit(std::string why);
@@ -72,6 +73,7 @@ class InstanceReporter {
   std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
   std::string permission_;
   bool reported_ = false;        // a daemon has accepted a report from this process
+  bool owes_end_ = false;        // the first of `earlier_` is this process's last instance
   BootTime last_response_at_{};  // the last response from a daemon
   BootTime attend_at_{};
   Backoff backoff_{Duration{500}, kAttendDefault};

@@ -40,6 +40,8 @@ class Supervisor {
   [[nodiscard]] State state() const { return state_; }
   // The command's exit code, or 128 + the signal. REQUIRES: state() is not kRunning.
   [[nodiscard]] int code() const { return code_; }
+  // Whether a signal has asked the application to stop. REQUIRES: state() is kEnded.
+  [[nodiscard]] bool was_asked_to_stop() const { return stopping_; }
   // Requested at kEnded, for calls that must not delay this process's exit.
   [[nodiscard]] const StopSource& ended() const { return ended_; }
 

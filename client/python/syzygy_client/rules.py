@@ -193,7 +193,9 @@ def votes_line(one: Message) -> str:
     """ "1 of 3: eu-west has voted, us-east and ap-south are missing" """
     here = [printable(str(m.get("party"))) for m in one.get("members", []) if m.get("standing") == "STANDING_COUNTED"]
     needed, present = number(one.get("quorum") or {}, "parties"), number(one, "present")
-    line = f"{present} of {needed}" + (f": {_listed(here)} {'has' if len(here) == 1 else 'have'} voted" if here else "")
+    suspended = {printable(str(party)) for party in (one.get("gate") or {}).get("suspended", [])}.intersection(here)
+    here = [party for party in here if party not in suspended]
+    line = f"{present - len(suspended)} of {needed}" + (f": {_listed(here)} {'has' if len(here) == 1 else 'have'} voted" if here else "")
     if present >= needed and not one.get("missing"):
         return line + (f"; {printable(one['waitsFor'])}" if one.get("waitsFor") else "")
     lacks = max(needed - present, 0)
@@ -210,7 +212,13 @@ def pending_line(one: Message) -> str:
     advice = "".join(f"\n  {printable(str(step.get('does')))}: {printable(str(step.get('command')))}" for step in commands)
     if stopped := (one.get("gate") or {}).get("holdRestartedBy"):
         where = f" in {stopped['party']}" if stopped.get("party") else ""
-        advice += "\n" + printable(f"The hold started when {stopped.get('release', 'an unknown release')} last stopped{where}")
+        release = stopped.get("release", "an unknown release")
+        event = (
+            f"a silent instance of {release} was confirmed gone or expired"
+            if stopped.get("wasSilent")
+            else f"{release} last stopped{where}"
+        )
+        advice += "\n" + printable(f"The hold started when {event}")
     return f"voted, {votes_line(one)}. Still pending: {steps}; a later run of this command, in any region, applies them{advice}"
 
 

@@ -26,6 +26,17 @@ def view(*rounds: Dict[str, Any], **more: Any) -> Dict[str, Any]:
     return {"name": "orders", "epoch": "e", "revision": "7", "token": "4", "rounds": list(rounds), **more}
 
 
+class PendingLine(unittest.TestCase):
+    def test_a_suspended_vote_is_not_counted(self):
+        members = [{"party": party, "standing": "STANDING_COUNTED"} for party in ("eu", "us")]
+        one = {"members": members, "present": 2, "quorum": {"parties": 2}, "gate": {"suspended": ["us"]}}
+        self.assertIn("1 of 2: eu has voted.", rules.pending_line(one))
+
+    def test_a_confirmation_is_not_called_a_stop(self):
+        one = {"gate": {"holdRestartedBy": {"release": "v1", "wasSilent": True}}}
+        self.assertIn("a silent instance of v1 was confirmed gone", rules.pending_line(one))
+
+
 class MoveTest(unittest.TestCase):
     def test_who_waits(self) -> None:
         me = Self("eu", round="r")

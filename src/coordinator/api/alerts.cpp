@@ -13,6 +13,7 @@
 #include "round/election.h"
 #include "round/failures.h"
 #include "round/gate.h"
+#include "round/pause.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -22,6 +23,14 @@ namespace {
 
 // Earlier than every deadline: at this time, an expired vote is still current and a hold has not ended.
 constexpr Instant kBeforeAllDeadlines{};
+
+constexpr char kStoreLossText[] =
+    "The daemon's store was lost or restored, so a pause and other settings of the release gate may be gone.";
+
+bool has_lost_store(const round::Record& record) {
+  const Instant at = record.annex.store_lost_at;
+  return at != Instant{} && record.now < at + kStoreLossLasts && !record.archived;
+}
 
 bool has_live_vote(const round::Round& r) {
   return std::ranges::any_of(r.members, [](const round::Member& member) {
@@ -48,6 +57,9 @@ class AlertFinder {
       add(Alert::Kind::kIncompatible, in_target(std::to_string(since.ms)), since);
     }
     if (!record_.archived) check_failure();
+    if (const Instant at = record_.annex.store_lost_at; has_lost_store(record_)) {
+      add(Alert::Kind::kStoreLost, in_target(std::to_string(at.ms)), at);
+    }
     return std::move(alerts_);
   }
 
@@ -96,7 +108,7 @@ class AlertFinder {
     const std::size_t voted = round::voted_steps(record_, r);
     const round::GateView gate = voted > 0 ? round::look_at_gate(record_, r, record_.now) : round::GateView{};
     const bool at_gate = gate.shut && gate.step < voted;
-    const bool deliberate = (gated && record_.gate.paused.has_value()) || (at_gate && gate.on_hold(record_.gate.mode));
+    const bool deliberate = (gated && round::is_paused(record_, r)) || (at_gate && gate.on_hold(record_.gate.mode));
     if (!deliberate) check_waiters(r);
     if (round::holder(record_) != nullptr) return;
 
@@ -285,6 +297,11 @@ std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::s
   return alerts;
 }
 
+Cause with_store_loss(const round::Record& record, Cause cause) {
+  if (has_lost_store(record)) cause.sentences.emplace_back(kStoreLossText);
+  return cause;
+}
+
 Cause explain(const round::Record& record, const Alert& alert) {
   const auto r = std::ranges::find(record.rounds, alert.round, &round::Round::id);
   const bool has_round = r != record.rounds.end();
@@ -292,26 +309,36 @@ Cause explain(const round::Record& record, const Alert& alert) {
   if (has_round && alert.kind != Alert::Kind::kVotesExpired) out = with_failure(record, cause_of(record, *r));
   if (alert.kind == Alert::Kind::kVotesExpired) {
     const bool one = alert.parties.size() == 1;
-    out.text = (one ? "The vote of " : "The votes of ") + names_of(alert.parties) + " expired while " +
-               (alert.step.empty() ? std::string("the plan") : "migration " + alert.step.value) +
-               " was pending. To vote again, run the pipeline in " + (one ? "that region." : "those regions.");
+    out.add((one ? "The vote of " : "The votes of ") + names_of(alert.parties) + " expired while " +
+            (alert.step.empty() ? std::string("the plan") : "migration " + alert.step.value) + " was pending.");
+    out.add(std::string("To vote again, run the pipeline in ") + (one ? "that region." : "those regions."));
   } else if (alert.kind == Alert::Kind::kOverdue) {
-    out.text = "Post-deploy migration " + (has_round ? step_called(record, *r, alert.step) : alert.step.value) +
-               " has been pending for more than " + std::to_string(kOverdueAfter.count()) +
-               " days, not counting its hold. " + (has_round ? out.text : "Run the post-deploy pipeline again.");
+    const Cause of_round = std::exchange(out, {});
+    out.next = of_round.next;
+    out.add("Post-deploy migration " + (has_round ? step_called(record, *r, alert.step) : alert.step.value) +
+            " has been pending for more than " + std::to_string(kOverdueAfter.count()) +
+            " days, not counting its hold.");
+    if (has_round) {
+      out.add(of_round);
+    } else {
+      out.add("Run the post-deploy pipeline again.");
+    }
   } else if (alert.kind == Alert::Kind::kRejected) {
-    out.text = "Sidecar reports from " + names_of(alert.parties) +
-               " are being rejected, so the release gate cannot tell what is running there. Check the sidecars' token; "
-               "their log has the reason.";
+    out.add("Sidecar reports from " + names_of(alert.parties) +
+            " are being rejected, so the release gate cannot tell what is running there. Check the sidecars' token; "
+            "their log has the reason.");
   } else if (alert.kind == Alert::Kind::kIncompatible) {
     out = incompatibility_cause(record).value_or(Cause{});
   } else if (alert.kind == Alert::Kind::kFailed) {
     out = cause_of(record);
+  } else if (alert.kind == Alert::Kind::kStoreLost) {
+    out.add(kStoreLossText);
+    out.add("If post-deploy migrations were paused, or one was reverted, pause them again now.");
+    out.next.push_back(suggest_gate_change(record, {"gate", "--pause"}, "Pause post-deploy migrations"));
   }
   if (out.next.empty() && (!has_round || alert.kind == Alert::Kind::kVotesExpired)) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
-  out.text = escape_controls(out.text);
   return out;
 }
 

@@ -19,6 +19,7 @@ namespace syzygy::api {
 
 inline constexpr Duration kDefaultPatience = std::chrono::minutes{15};
 inline constexpr std::chrono::days kOverdueAfter{3};
+inline constexpr Duration kStoreLossLasts = std::chrono::hours{24};
 
 struct Alert {
   enum class Kind : std::uint8_t {
@@ -31,6 +32,7 @@ struct Alert {
     kRejected,      // the daemon is refusing a party's sidecar reports
     kIncompatible,  // an instance runs a release that is incompatible with the schema
     kFailed,        // a migration has failed, and was not retried successfully, withdrawn or aborted
+    kStoreLost,     // the store was lost or restored. It ends after kStoreLossLasts, without a change to the record
   };
   Kind kind = Kind::kWaiting;
   std::string occurrence;          // differs between occurrences of one kind, in all targets; the same on every daemon
@@ -50,7 +52,7 @@ struct Alert {
 // alerts as `before`: one that continues keeps its start.
 std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::span<const Alert> before = {});
 
-// Only `text` and `next` are meaningful. REQUIRES: the alert is of this record.
+// Only `text`, `sentences` and `next` are meaningful. REQUIRES: the alert is of this record.
 Cause explain(const round::Record& record, const Alert& alert);
 
 }  // namespace syzygy::api

@@ -9,6 +9,7 @@
 #include "api/lock_wait.h"
 #include "api/release_status.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "round/failures.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
@@ -51,7 +52,7 @@ std::optional<LockWait> lock_wait_of(const round::Progress& progress) {
   return wait;
 }
 
-void add_lock_wait(const round::Progress& progress, Cause& out) {
+void add_lock_wait(const round::Progress& progress, std::string& text, Cause& out) {
   const std::optional<LockWait> wait = lock_wait_of(progress);
   if (!wait) return;
   const Lock& lock = wait->lock;
@@ -61,7 +62,7 @@ void add_lock_wait(const round::Progress& progress, Cause& out) {
     out.counts.push_back("attempt " + std::to_string(*wait->attempt) +
                          (wait->attempts_max ? " of " + std::to_string(*wait->attempts_max) : ""));
   }
-  out.text += lock.holder.empty() ? " and is waiting for a lock" : " and is waiting for a lock held by " + lock.holder;
+  text += lock.holder.empty() ? " and is waiting for a lock" : " and is waiting for a lock held by " + lock.holder;
   if (lock.pid != 0) {
     out.next.push_back({"psql \"DATABASE-URL\" -c 'SELECT pg_terminate_backend(" + std::to_string(lock.pid) + ")'",
                         "Terminate the session that holds the lock, if that is safe"});
@@ -74,21 +75,23 @@ Cause working(const round::Record& record, const round::Round& r) {
   out.attention = Attention::kWorks;
   out.since = r.elected_at;
   const std::string who = r.grant ? r.grant->party.value : "The applier";
+  std::string text;
   if (r.state == State::kElected) {
-    out.text = who + (r.grant && r.grant->settle ? " is checking what the lost applier did" : " was elected to apply");
-    if (r.progress && r.grant && r.progress->at >= r.elected_at.value_or(Instant{})) add_lock_wait(*r.progress, out);
+    text = who + (r.grant && r.grant->settle ? " is checking what the lost applier did" : " was elected to apply");
+    if (r.progress && r.grant && r.progress->at >= r.elected_at.value_or(Instant{}))
+      add_lock_wait(*r.progress, text, out);
   } else {
-    out.text = who + " is applying " + count_of(r.plan.steps.size(), "step", "steps");
+    text = who + " is applying " + count_of(r.plan.steps.size(), "step", "steps");
     if (r.progress) {
       out.step = r.progress->step.value;
-      out.text = who + " is applying " + (out.step.empty() ? "a step" : step_called(record, r, r.progress->step)) +
-                 " (" + std::to_string(r.progress->step_index + 1) + " of " + std::to_string(r.plan.steps.size()) + ")";
-      add_lock_wait(*r.progress, out);
+      text = who + " is applying " + (out.step.empty() ? "a step" : step_called(record, r, r.progress->step)) + " (" +
+             std::to_string(r.progress->step_index + 1) + " of " + std::to_string(r.plan.steps.size()) + ")";
+      add_lock_wait(*r.progress, text, out);
     }
-    if (r.last_run && r.grant && r.last_run->token < r.grant->token) out.text += ", after another applier was lost";
+    if (r.last_run && r.grant && r.last_run->token < r.grant->token) text += ", after another applier was lost";
   }
-  if (r.sever) out.text += "; the run was aborted (" + r.sever->reason + ") and is waiting for it to stop";
-  out.text += ".";
+  if (r.sever) text += "; the run was aborted (" + r.sever->reason + ") and is waiting for it to stop";
+  out.add(text + ".");
   return out;
 }
 
@@ -97,28 +100,30 @@ Cause recovering(const round::Round& r) {
   const bool has_member = std::ranges::any_of(r.members, round::is_present);
   out.attention = has_member ? Attention::kWaits : Attention::kNeedsSomebody;
   out.since = r.elected_at;
-  out.text = "The applier " + runner_of(r) + " was lost. " +
-             (has_member ? "Another region will take over."
-                         : "No other process is waiting: run the pipeline of any region again to continue.");
+  out.add("The applier " + runner_of(r) + " was lost.");
+  out.add(has_member ? "Another region will take over."
+                     : "No other process is waiting: run the pipeline of any region again to continue.");
   return out;
 }
 
 Cause indeterminate(const round::Record& record, const round::Round& r) {
   Cause out;
   out.attention = Attention::kNeedsSomebody;
-  out.text = "The outcome of the run by " + runner_of(r) + " is unknown";
+  std::string text = "The outcome of the run by " + runner_of(r) + " is unknown";
   if (r.outcome) {
     out.since = r.outcome->at;
     out.step = r.outcome->failed_step.value;
     std::string why = first_line(r.outcome->message);
     why = why.substr(0, why.find(round::kResolveAdvice));  // `next` has the whole commands
-    if (!why.empty()) out.text += ": " + why;
+    if (!why.empty()) text += ": " + why;
   }
-  out.text = with_stop(out.text) +
-             " The target is blocked. Check whether the migration completed and that it is no longer running, then "
-             "record the outcome.";
+  out.add(with_stop(text));
+  out.add(
+      "The target is blocked. Check whether the migration completed and that it is no longer running, then "
+      "record the outcome.");
   // syzygy resolve cannot write Django's history, or connect to MySQL.
-  if (!r.plan.opaque && std::ranges::any_of(r.members, is_django)) {
+  const bool is_of_django = !r.plan.opaque && std::ranges::any_of(r.members, is_django);
+  if (is_of_django) {
     out.next.push_back({"python manage.py syzygyresolve", "In the Django project, show how to record it"});
   }
   const auto resolve = [&](const char* verdict, const char* does) {
@@ -127,29 +132,33 @@ Cause indeterminate(const round::Record& record, const round::Round& r) {
     if (record.binding) arguments.insert(arguments.end(), {"--database", "URL"});
     arguments.insert(arguments.end(), {"--attest-stopped", "--as", verdict, "--reason", kReasonPlaceholder});
     out.next.push_back(suggest(std::move(arguments), does));
+    out.next.back().recommended = !is_of_django;
   };
   resolve("succeeded", "If it completed");
   resolve("failed", "If it did not");
   return out;
 }
 
-constexpr char kFailureAdvice[] = " Fix the cause and run the pipelines again.";
+constexpr char kFailureAdvice[] = "Fix the cause and run the pipelines again.";
 
 Cause failed(const round::Record& record, const round::Round& r) {
   Cause out;
   out.since = r.ended_at;
   if (r.sever) {
     out.attention = Attention::kQuiet;
-    out.text = with_stop("Aborted by " + r.sever->actor + ": " + r.sever->reason);
+    out.add(with_stop("Aborted by " + r.sever->actor + ": " + r.sever->reason));
     return out;
   }
   out.attention = Attention::kNeedsSomebody;
-  out.text = "Failed";
-  if (!ran_by(r).empty()) out.text += " in " + runner_of(r);
-  if (!r.outcome) return out;
+  std::string text = ran_by(r).empty() ? "Failed" : "Failed in " + runner_of(r);
+  if (!r.outcome) {
+    out.add(text);
+    return out;
+  }
   out.step = r.outcome->failed_step.value;
-  if (!out.step.empty()) out.text += " at step " + step_called(record, r, r.outcome->failed_step);
-  out.text = with_stop(out.text + ": " + first_line(r.outcome->message)) + kFailureAdvice;
+  if (!out.step.empty()) text += " at step " + step_called(record, r, r.outcome->failed_step);
+  out.add(with_stop(text + ": " + first_line(r.outcome->message)));
+  out.add(kFailureAdvice);
   return out;
 }
 
@@ -165,9 +174,9 @@ Cause failed(const round::Record& record, const round::StepFailure& failure) {
   out.state = State::kFailed;
   out.step = failure.step.id.value;
   out.since = failure.at;
-  out.text = escape_controls(with_stop("Failed in " + party_on(failure.party, failure.host) + " at step " +
-                                       name_or_id(record, failure.step) + ": " + first_line(failure.message)) +
-                             kFailureAdvice);
+  out.add(with_stop("Failed in " + party_on(failure.party, failure.host) + " at step " +
+                    name_or_id(record, failure.step) + ": " + first_line(failure.message)));
+  out.add(kFailureAdvice);
   return out;
 }
 
@@ -178,9 +187,8 @@ Cause without_resolved_failure(const round::Record& record, Cause cause) {
   Cause out;
   out.since = failure->at;
   out.label = "Idle";
-  out.text =
-      escape_controls("Migration " + name_or_id(record, failure->step) + " failed, " +
-                      (failure->aborted ? "and was aborted." : "and no pipeline or vote is waiting for it any more."));
+  out.add("Migration " + name_or_id(record, failure->step) + " failed, " +
+          (failure->aborted ? "and was aborted." : "and no pipeline or vote is waiting for it any more."));
   return out;
 }
 
@@ -189,9 +197,9 @@ Cause succeeded(const round::Record& record, const round::Round& r) {
   out.since = r.ended_at;
   const std::size_t steps = r.outcome && r.outcome->steps_done > 0 ? r.outcome->steps_done : r.plan.steps.size();
   const PartyName by = ran_by(r);
-  out.text = "Applied" + (by.empty() ? "" : " by " + by.value) + ": " + count_of(steps, "step", "steps");
-  if (!r.plan.opaque && !r.plan.steps.empty()) out.text += ", up to " + step_called(record, r, r.plan.steps.back().id);
-  out.text += ".";
+  std::string text = "Applied" + (by.empty() ? "" : " by " + by.value) + ": " + count_of(steps, "step", "steps");
+  if (!r.plan.opaque && !r.plan.steps.empty()) text += ", up to " + step_called(record, r, r.plan.steps.back().id);
+  out.add(text + ".");
   return out;
 }
 
@@ -212,7 +220,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
   out.missing.assign(absent.begin(), absent.end());
   out.here.assign(waited.begin(), waited.end());
   if (waited.empty()) {
-    out.text = "Cancelled: " + names_of(came) + " left before anything was applied.";
+    out.add("Cancelled: " + names_of(came) + " left before anything was applied.");
     return out;
   }
   out.attention = Attention::kNeedsSomebody;
@@ -220,18 +228,19 @@ Cause expired(const round::Record& record, const round::Round& r) {
   out.missing_unnamed = lacked > absent.size() ? lacked - absent.size() : 0;
   if (lacked == 0) {
     out.missing.clear();
-    out.text =
-        "Timed out: " + names_of(waited) + " stopped waiting before anything was applied. Run the pipelines again.";
+    out.add("Timed out: " + names_of(waited) + " stopped waiting before anything was applied.");
+    out.add("Run the pipelines again.");
     return out;
   }
   if (const auto others = parties_with_other_plan(record, r); !others.empty()) {
-    out.text = "Timed out: " + names_of(waited) + " had another plan than " + names_of(std::views::keys(others)) +
-               ": " + others.begin()->second + ". Run the pipelines again with the same migrations in all regions.";
+    out.add("Timed out: " + names_of(waited) + " had another plan than " + names_of(std::views::keys(others)) + ": " +
+            others.begin()->second + ".");
+    out.add("Run the pipelines again with the same migrations in all regions.");
     return out;
   }
-  out.text = "Timed out: " + names_of(waited) + " waited for " +
-             (absent.empty() ? count_of(lacked, "more region", "more regions") : names_of(absent)) +
-             ". Run the pipelines again when all regions are available.";
+  out.add("Timed out: " + names_of(waited) + " waited for " +
+          (absent.empty() ? count_of(lacked, "more region", "more regions") : names_of(absent)) + ".");
+  out.add("Run the pipelines again when all regions are available.");
   if (!absent.empty() && round::is_gated(r.plan) && !record.ballots.empty()) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));
   }
@@ -251,12 +260,36 @@ Cause with_rejections(const round::Record& record, Cause cause) {
   }
   if (parties.empty() || cause.attention == Attention::kNeedsSomebody) return cause;
   cause.attention = Attention::kNeedsSomebody;
-  cause.text += escape_controls(" Sidecar reports from " + names_of(parties) +
-                                " are being rejected. Check the sidecars' token and the daemon's log.");
+  cause.add("Sidecar reports from " + names_of(parties) + " are being rejected.");
+  std::ranges::rotate(cause.sentences, cause.sentences.end() - 1);  // only this needs an operator
+  cause.add("Check the sidecars' token and the daemon's log.");
   return cause;
 }
 
 }  // namespace
+
+void Cause::add(const std::string& sentence) {
+  append_item(text, " ", sentences.emplace_back(escape_controls(sentence)));
+}
+
+void Cause::add(const Cause& later) {
+  append_item(text, " ", later.text);
+  sentences.insert(sentences.end(), later.sentences.begin(), later.sentences.end());
+}
+
+void Cause::add(const std::string& summary, const std::vector<std::string>& clauses) {
+  add(with_stop(summary + ": " + join_text(clauses, "; ")));
+  if (clauses.size() == 1) return;
+  sentences.back() = escape_controls(summary + ".");
+  for (const std::string& clause : clauses) {
+    sentences.push_back(escape_controls(with_stop(to_upper(clause.front()) + clause.substr(1))));
+  }
+}
+
+void Cause::add_background(const std::string& sentence) {
+  const bool keeps_headline = attention == Attention::kNeedsSomebody && !sentences.empty();
+  text = *sentences.insert(sentences.begin() + (keeps_headline ? 1 : 0), escape_controls(sentence)) + " " + text;
+}
 
 PartyName ran_by(const round::Round& r) {
   if (r.last_run && !r.last_run->party.empty()) return r.last_run->party;
@@ -274,7 +307,7 @@ Cause with_failure(const round::Record& record, Cause cause) {
                                 round::has_step(shown->plan, failure->step) &&
                                 round::ready_steps(record, *shown, record.now) > 0;
   if (cause.attention == Attention::kQuiet || only_lacks_retry) return out;
-  out.text += " " + cause.text;
+  out.add(cause);
   out.next = std::move(cause.next);
   return out;
 }
@@ -332,30 +365,29 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
       break;
     case State::kDissolved:
       out.since = r.ended_at;
-      out.text = r.sever ? with_stop("Aborted by " + r.sever->actor + " before it started: " + r.sever->reason)
-                         : "Aborted before it started.";
+      out.add(r.sever ? with_stop("Aborted by " + r.sever->actor + " before it started: " + r.sever->reason)
+                      : "Aborted before it started.");
       break;
     case State::kSuperseded:
       out.since = r.ended_at;
       if (round::was_stopped(r) && *r.remaining_from < r.plan.steps.size()) {
-        out.text =
-            "Stopped before " + step_called(record, r, r.plan.steps[*r.remaining_from].id) + ", which stays pending.";
+        out.add("Stopped before " + step_called(record, r, r.plan.steps[*r.remaining_from].id) +
+                ", which stays pending.");
         break;
       }
-      out.text = r.prefix > 0 && r.prefix <= r.plan.steps.size()
-                     ? "Superseded: only the migrations up to " +
-                           step_called(record, r, r.plan.steps[r.prefix - 1].id) + " can be applied now."
-                     : "Superseded: its regions continued with a different plan or quorum.";
+      out.add(r.prefix > 0 && r.prefix <= r.plan.steps.size()
+                  ? "Superseded: only the migrations up to " + step_called(record, r, r.plan.steps[r.prefix - 1].id) +
+                        " can be applied now."
+                  : "Superseded: its regions continued with a different plan or quorum.");
       break;
   }
-  if (out.here.empty() && r.state != State::kExpired) {
+  if (out.here.empty() && r.state != State::kExpired && r.state != State::kGathering) {
     std::set<PartyName> here;
     for (const round::Member& member : r.members) {
       if (member.standing == round::Standing::kLive) here.insert(member.party);
     }
     out.here.assign(here.begin(), here.end());
   }
-  out.text = escape_controls(out.text);
   out.round = r.id;
   out.state = r.state;
   return out;
@@ -365,18 +397,18 @@ Cause cause_of(const round::Record& record, bool frozen) {
   Cause out;
   if (frozen) {
     out.attention = Attention::kNeedsSomebody;
-    out.text = "Frozen: the target's record is damaged, was written by a newer syzygyd, or violates an invariant.";
+    out.add("Frozen: the target's record is damaged, was written by a newer syzygyd, or violates an invariant.");
     out.next.push_back({"journalctl -u syzygyd | grep frozen", "Read the details in the daemon's log"});
     return out;
   }
   if (record.resync) {
     out.attention = Attention::kWaits;
-    out.text = escape_controls(with_stop("Resynchronising; no migration runs until that ends: " + record.resync->why));
+    out.add(with_stop("Resynchronising; no migration runs until that ends: " + record.resync->why));
     out.since = record.resync->since;
-    return out;
+    return with_store_loss(record, std::move(out));
   }
   if (record.archived) {
-    out.text = "Archived.";
+    out.add("Archived.");
     return out;
   }
   if (const round::Round* r = foremost(record)) {
@@ -385,9 +417,9 @@ Cause cause_of(const round::Record& record, bool frozen) {
     if (!gone) return with_release_state(record, with_rejections(record, with_failure(record, cause_of(record, *r))));
   }
   const auto last = std::ranges::max_element(record.visits, {}, [](const auto& visit) { return visit.second.at; });
-  out.text =
-      "Idle" +
-      (last == record.visits.end() ? "" : "; the last call, from " + last->first.value + ", had nothing pending") + ".";
+  out.add("Idle" +
+          (last == record.visits.end() ? "" : "; the last call, from " + last->first.value + ", had nothing pending") +
+          ".");
   return with_release_state(record, with_rejections(record, with_failure(record, std::move(out))));
 }
 

@@ -20,6 +20,7 @@ struct NextCommand {
   std::string command;
   std::string does;
   std::vector<std::string> arguments = {};  // of a syzygy command, unquoted
+  bool recommended = false;  // the next step, or one of its alternatives. If no command has this, the first is
 };
 
 struct Lock {
@@ -29,7 +30,7 @@ struct Lock {
 
 struct Cause {
   Attention attention = Attention::kQuiet;
-  std::string text;
+  std::string text;  // the whole explanation in one line, for logs and released clients
   std::vector<std::string> counts;
   std::vector<NextCommand> next;
   RoundId round;  // empty: the cause is about the target
@@ -43,6 +44,16 @@ struct Cause {
   std::optional<Instant> next_attempt_at;
   std::optional<Lock> lock;
   std::string label;  // a short title; empty: `state` is the best one
+  std::vector<std::string>
+      sentences;  // the same for a screen: the headline, then the reasons to list. Empty: use `text`
+
+  // These extend both `text` and `sentences`, and escape control characters.
+  void add(const std::string& sentence);
+  void add(const Cause& later);
+  // "Summary: a; b." in `text`. A screen lists the clauses, unless there is only one.
+  void add(const std::string& summary, const std::vector<std::string>& clauses);
+  // Begins the text with what led to the cause. It becomes the headline, unless the cause needs an operator.
+  void add_background(const std::string& sentence);
 };
 
 // The round to show first: the one that holds the target, else the gathering round with the most parties, else the last

@@ -11,6 +11,7 @@
 #include "base/step_order.h"
 #include "round/election.h"
 #include "round/last_outcome.h"
+#include "round/pause.h"
 #include "round/view.h"
 
 namespace syzygy::api {
@@ -174,6 +175,26 @@ NextCommand suggest_gate_change(const round::Record& record, std::vector<std::st
   arguments.insert(arguments.begin(), "presence");
   arguments.insert(arguments.end(), {"--target", record.target.value, "--reason", kReasonPlaceholder});
   return suggest(std::move(arguments), std::move(does));
+}
+
+std::string pause_text(const round::Record& record) {
+  const round::Waiver& pause = *record.gate.paused;
+  return "Post-deploy migrations are paused" + (round::follows_revert(pause) ? ", because " + pause.reason : "") + ".";
+}
+
+NextCommand suggest_resume(const round::Record& record) {
+  NextCommand resume =
+      suggest_gate_change(record, {"gate", "--resume"},
+                          round::follows_revert(*record.gate.paused)
+                              ? "Once every region has deployed a release that withdraws or corrects the migration"
+                              : "When the incident is over");
+  resume.recommended = true;
+  return resume;
+}
+
+void offer_resume(const round::Record& record, Cause& cause) {
+  cause.label = "Paused";
+  cause.next = {suggest_inspection(record, "List the releases and instances in each region"), suggest_resume(record)};
 }
 
 }  // namespace syzygy::api

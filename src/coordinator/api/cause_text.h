@@ -56,6 +56,15 @@ NextCommand suggest_inspection(const round::Record& record, std::string does);
 // A `syzygy presence` command that changes the gate, with the target and a placeholder for the reason.
 NextCommand suggest_gate_change(const round::Record& record, std::vector<std::string> arguments, std::string does);
 
+// Says that post-deploy migrations are paused. REQUIRES, as do the next two: they are.
+std::string pause_text(const round::Record& record);
+NextCommand suggest_resume(const round::Record& record);
+// Gives the cause the label and the commands of a pause.
+void offer_resume(const round::Record& record, Cause& cause);
+
+// Lists a recent loss of the store among the reasons. (alerts.cpp)
+Cause with_store_loss(const round::Record& record, Cause cause);
+
 // The cause of a target, given that of its rounds. An incompatible release, a rollback or a deferred migration can
 // matter more than they do. (release_cause.cpp, as are the next two)
 Cause with_release_state(const round::Record& record, Cause of_rounds);

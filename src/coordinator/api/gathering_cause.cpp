@@ -6,13 +6,14 @@
 
 #include "api/cause_text.h"
 #include "api/release_status.h"
-#include "base/join.h"
 #include "base/release_name.h"
 #include "base/step_order.h"
 #include "round/deployers.h"
 #include "round/election.h"
+#include "round/expiry.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
+#include "round/pause.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -37,49 +38,68 @@ class Gathering {
       const Instant ends = member.absent ? member.vote_until : member.deadline;
       if (!round::is_unlimited(ends, record_.now)) out_.gives_up_at = std::min(out_.gives_up_at.value_or(ends), ends);
     }
+    const std::set<PartyName> suspended = suspended_parties();
     for (const PartyName& party : out_.here) {
       const round::Member* member = round::counting_member(r_, party);
-      if (member == nullptr || member->absent) ++votes;
+      if (member != nullptr && !member->absent) continue;
+      has_votes_ = true;
+      if (!suspended.contains(party)) ++votes;
     }
     if (votes > 0) out_.counts.push_back(std::to_string(votes) + " voted");
-    has_votes_ = votes > 0;
+    if (!suspended.empty()) out_.counts.push_back(std::to_string(suspended.size()) + " suspended");
     if (round::voted_steps(record_, r_) > 0) {
       has_quorum();
     } else {
       lacks_quorum();
     }
+    std::erase_if(out_.here, [&](const PartyName& party) { return suspended.contains(party); });
     return std::move(out_);
   }
 
  private:
   [[nodiscard]] std::string name_of(std::size_t step) const { return step_called(record_, r_, r_.plan.steps[step].id); }
 
+  // A vote is suspended only where old code closes the gate.
+  [[nodiscard]] std::set<PartyName> suspended_parties() const {
+    std::set<PartyName> parties;
+    if (record_.gate.mode != round::GateMode::kEnforce) return parties;
+    const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
+    for (const round::Stopped& last : gate.suspended) parties.insert(last.party);
+    if (gate.holds.empty()) return parties;
+    const std::set<ReleaseName> named = round::named_releases(record_, r_);
+    for (const round::Support::Backer& backer : round::Support(record_, r_).of(gate.step)) {
+      const round::Member& voter = *backer.member;
+      if (std::ranges::count(gate.holds, voter.party, &round::Running::party) == 0) continue;
+      if (!round::suspending_release(record_, voter, {r_.plan, r_.plan.steps[gate.step], named}).empty())
+        parties.insert(voter.party);
+    }
+    return parties;
+  }
+
   void has_quorum() {
     const round::Round* holder = round::holder(record_);
     const std::size_t ready = round::ready_steps(record_, r_, record_.now);
     if (record_.resync) {
-      out_.text = "The regions are ready; waiting for the target to resynchronise.";
+      out_.add("The regions are ready; waiting for the target to resynchronise.");
     } else if (holder != nullptr) {
-      out_.text = "The regions are ready; waiting for another run of this target, which is " +
-                  std::string(round::to_string(holder->state)) + ".";
+      out_.add("The regions are ready; waiting for another run of this target, which is " +
+               std::string(round::to_string(holder->state)) + ".");
     } else if (ready > 0 && std::ranges::none_of(r_.members, round::is_present)) {
       ready_without_process(ready);
     } else if (ready > 0 && round::first_applier(record_, r_, record_.now) == nullptr) {
       out_.attention = Attention::kNeedsSomebody;
-      out_.text = "The regions are ready, but none can apply. Run one of the pipelines without --voter-only.";
+      out_.add("The regions are ready, but none can apply.");
+      out_.add("Run one of the pipelines without --voter-only.");
     } else if (const round::GateView gate = round::look_at_gate(record_, r_, record_.now); gate.shut) {
       gated(gate);
     } else if (!round::quorum_complete(record_, r_)) {
       lacks_quorum();
     } else {
-      out_.text = "The regions are ready.";
+      out_.add("The regions are ready.");
     }
   }
 
   void ready_without_process(std::size_t ready) {
-    // A released client cannot apply a prefix, so what holds the later steps must be shown too.
-    const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
-    if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
     const char* next = "The next migrate --post-deploy in any region, such as a scheduled one, applies it.";
     if (!round::takes_ballots(r_.plan)) {
       out_.attention = Attention::kNeedsSomebody;
@@ -88,9 +108,13 @@ class Gathering {
       out_.attention = Attention::kNeedsSomebody;
       next = "No scheduled run has applied it. Run migrate --post-deploy in any region, and check the schedule.";
     }
+    out_.add("Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
+             ", but no process is waiting.");
+    out_.add(next);
+    // A released client cannot apply a prefix, so what holds the later steps must be shown too.
+    const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
+    if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
     out_.label = "Ready";
-    out_.text = "Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
-                ", but no process is waiting. " + next + (out_.text.empty() ? "" : " " + out_.text);
   }
 
   // The last time at which the first step was not ready. Any post-deploy run since then would have applied it.
@@ -109,37 +133,36 @@ class Gathering {
     const bool overdue = round::Support(record_, r_).deciding(gate.step).at + kRolloutEndsWithin <= record_.now;
     if (overdue && !gate.paused) {
       out_.attention = Attention::kNeedsSomebody;
-      out_.text += " Finish the rollout in " + names_of(live) + ".";
+      out_.add("Finish the rollout in " + names_of(live) + ".");
     } else {
-      out_.text += " Waiting for the rollout in " + names_of(live) + " to finish.";
+      out_.add("Waiting for the rollout in " + names_of(live) + " to finish.");
     }
   }
 
   void on_hold(const round::GateView& gate) {
     out_.label = "On hold";
-    out_.text = "The release gate holds " + name_of(gate.step) + " until the hold ends.";
+    out_.add("The release gate holds " + name_of(gate.step) + " until the hold ends.");
     if (round::has_old_code_returned(gate)) {
       const round::Stopped& old = *gate.hold_restarted_by;
-      out_.text += " It was restarted, because " + round::release_text(old) + " ran again in " + old.party.value +
-                   ". If a job there still uses that image, update it.";
+      out_.add("It was restarted, because " + round::release_text(old) + " ran again in " + old.party.value +
+               ". If a job there still uses that image, update it.");
     }
     if (std::ranges::none_of(r_.members, round::is_present)) {
-      out_.text += " No process is waiting, so the first post-deploy run after that applies it.";
+      out_.add("No process is waiting, so the first post-deploy run after that applies it.");
     } else if (!round::has_old_code_returned(gate)) {
-      out_.text += " No action is needed.";
+      out_.add("No action is needed.");
     }
     out_.next_attempt_at = gate.opens_at;
     offer({"gate", "--pause"}, "During an incident, pause to keep a rollback possible");
   }
 
   void explain_suspension(const round::GateView& gate) {
-    if (!gate.paused) out_.label = "Suspended";
     if (round::needs_deployed(record_, gate.suspended.front().party) && !r_.plan.opaque) {
-      out_.text += " It counts again once its pipeline votes with --deployed.";
+      out_.add("A suspended vote counts again once its pipeline votes with --deployed.");
       return;
     }
-    out_.text += " It counts again once the newer release runs there alone";
-    out_.text += r_.plan.opaque ? "." : ", or its pipeline votes with --deployed.";
+    out_.add(std::string("A suspended vote counts again once the newer release runs there alone") +
+             (r_.plan.opaque ? "." : ", or its pipeline votes with --deployed."));
   }
 
   void gated(const round::GateView& gate) {
@@ -149,7 +172,9 @@ class Gathering {
       return;
     }
     if (gate.paused) out_.label = "Paused";
-    out_.text = with_stop("The release gate holds " + name_of(gate.step) + ": " + round::why_not_clear(gate));
+    out_.add("The release gate holds " + name_of(gate.step), round::obstacles_of(gate));
+    if (gate.paused && round::follows_revert(*record_.gate.paused))
+      out_.add(with_stop("The pause began when " + record_.gate.paused->reason));
     if (!gate.needs_action() && !gate.paused) {
       out_.next_attempt_at = gate.opens_at;
       return;
@@ -164,22 +189,24 @@ class Gathering {
     for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
     if (!live.empty()) await_rollout(gate, live);
     if (!gate.reused_names.empty()) {
-      out_.text +=
-          " If an image has that name by mistake, stop it, and restart any instance that then still holds the gate.";
+      out_.add(
+          "If an image has that name by mistake, stop it, and restart any instance that then still holds the gate.");
     }
     if (!gate.suspended.empty()) explain_suspension(gate);
-    if (!gate.rejected.empty()) out_.text += " Check the sidecars' token and the daemon's log.";
+    if (!gate.rejected.empty()) out_.add("Check the sidecars' token and the daemon's log.");
     if (!gate.stale_backfill.empty()) out_.attention = Attention::kNeedsSomebody;
-    const bool expires = record_.gate.expire_after.count() > 0;
+    const bool expires = round::expiry_of(record_).count() > 0;
     if (std::ranges::any_of(gate.holds, [](const round::Running& running) { return running.silent > 0; })) {
-      out_.text += expires ? " Silent instances expire without any action."
-                           : " With --expire-after, silent instances count as stopped, even one that is only cut off "
-                             "from the daemon and still needs the old schema.";
+      out_.add(expires ? "Silent instances expire without any action."
+                       : "With --expire-after, silent instances count as stopped, even one that is only cut off "
+                         "from the daemon and still needs the old schema.");
     }
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
       out_.attention = Attention::kNeedsSomebody;
     }
     if (!live.empty() && !gate.paused && out_.attention == Attention::kWaits) out_.label = "Rolling out";
+    if (!gate.suspended.empty() && !gate.paused)
+      out_.label = out_.attention == Attention::kWaits ? "Suspended" : "Action required";
     offer_remedies(gate, silent, unknown);
   }
 
@@ -189,12 +216,12 @@ class Gathering {
                       const std::set<ReleaseName>& unknown) {
     const StepId& backfill = gate.stale_backfill;
     out_.next.push_back(suggest_inspection(record_, "List the releases and instances in each region"));
-    if (gate.paused) offer({"gate", "--resume"}, "When the incident is over");
+    if (gate.paused) out_.next.push_back(suggest_resume(record_));
     for (const PartyName& party : first_few(silent)) {
       offer({"confirm-gone", party.value},
             "After checking that the silent instances in " + party.value + " have stopped");
     }
-    if (!silent.empty() && record_.gate.expire_after.count() == 0) {
+    if (!silent.empty() && round::expiry_of(record_).count() == 0) {
       offer({"gate", "--expire-after", "1h"}, "If crashes are routine, and no network partition lasts that long");
     }
     for (const PartyName& party : first_few(gate.blind)) {
@@ -207,6 +234,7 @@ class Gathering {
     if (gate.unconfirmed) {
       offer({"confirm-gone", "--unreported"}, "After checking that the previous release has stopped in every region");
     }
+    if (out_.next.size() > 1) out_.next[1].recommended = true;  // the first remedy; those below are only guesses
     for (const ReleaseName& release : first_few(unknown)) {
       offer({"compatible", release.value},
             "Only if " + abbreviated(release) + " is another service that this does not break");
@@ -246,9 +274,13 @@ class Gathering {
     if (unexplained > 0) out_.counts.insert(out_.counts.begin(), std::to_string(unexplained) + " missing");
     out_.missing.assign(absent.begin(), absent.end());
     out_.missing_unnamed = unexplained > absent.size() ? unexplained - absent.size() : 0;
-    out_.text = waiting_for(unexplained) + (reasons_.empty() || unexplained == 0 ? "" : " ") + reasons_;
+    const bool paused = round::is_gated(r_.plan) && has_votes_ && round::is_paused(record_, r_);
+    if (paused) out_.add(pause_text(record_));
+    explain_wait(unexplained);
+    for (const std::string& reason : reasons_) out_.add(reason);
     if (unexplained == 0 && explained_.size() > converging_) out_.attention = Attention::kNeedsSomebody;  // none is due
     if (has_votes_ && round::is_gated(r_.plan) && out_.attention == Attention::kWaits) out_.label = "Rolling out";
+    if (paused) return offer_resume(record_, out_);
 
     std::vector<PartyName> excusable(absent.begin(), absent.end());
     excusable.insert(excusable.end(), explained_.begin(), explained_.end());
@@ -276,7 +308,7 @@ class Gathering {
     return absent;
   }
 
-  void because(const std::string& text) { append_item(reasons_, " ", text); }
+  void because(const std::string& text) { reasons_.push_back(text); }
 
   void explain_divergence() {
     for (const RoundId& id : r_.diverged) {
@@ -379,7 +411,7 @@ class Gathering {
   }
 
   // "v42 is live in 1 of 3 regions. Waiting for ap, us to deploy it and vote." REQUIRES: all missing parties are named.
-  [[nodiscard]] std::string rollout_of(const ReleaseName& release) const {
+  void explain_rollout(const ReleaseName& release) {
     std::set<PartyName> live = here_;
     const std::vector<round::Running> running = round::running(record_.gate);
     for (const round::Running& group : running) {
@@ -398,21 +430,25 @@ class Gathering {
     std::erase_if(live, [&](const PartyName& party) { return !all.contains(party); });
     const bool deployed =
         std::ranges::all_of(out_.missing, [&](const PartyName& party) { return live.contains(party); });
-    return abbreviated(release) + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
-           " regions. Waiting for " + names_of(out_.missing) + " to " +
-           (deployed ? "vote for it." : "deploy it and vote.");
+    out_.add(abbreviated(release) + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
+             " regions.");
+    out_.add("Waiting for " + names_of(out_.missing) + " to " + (deployed ? "vote for it." : "deploy it and vote."));
   }
 
-  [[nodiscard]] std::string waiting_for(std::size_t count) const {
-    if (count == 0) return {};
+  void explain_wait(std::size_t count) {
+    if (count == 0) return;
     const ReleaseName release = round::is_gated(r_.plan) ? voted_release(r_) : ReleaseName{};
     const auto deploys = [&](const PartyName& party) {  // unlike an approver
       return record_.gate.reporters.contains(party) || record_.visits.contains(party);
     };
     if (!release.empty() && out_.missing.size() == count && explained_.empty() &&
         std::ranges::all_of(out_.missing, deploys)) {
-      return rollout_of(release);
+      return explain_rollout(release);
     }
+    out_.add(waiting_for(count));
+  }
+
+  [[nodiscard]] std::string waiting_for(std::size_t count) const {
     const std::string start = has_votes_ ? "Waiting for votes from " : "Waiting for ";
     if (out_.missing.empty()) return start + count_of(count, "more region", "more regions") + ".";
     if (out_.missing.size() > count) return start + std::to_string(count) + " of " + names_of(out_.missing) + ".";
@@ -426,7 +462,7 @@ class Gathering {
   std::set<PartyName> here_;
   std::set<PartyName> explained_;  // missing for a known reason
   std::size_t converging_ = 0;     // of those, how many only have another release
-  std::string reasons_;
+  std::vector<std::string> reasons_;
   Cause out_;
 };
 

@@ -1,6 +1,7 @@
 // The causes that come from the state of the release (release_status.h), and not from a round.
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <span>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "base/name.h"
 #include "base/release_name.h"
 #include "round/gate.h"
+#include "round/pause.h"
 
 namespace syzygy::api {
 namespace {
@@ -23,27 +25,26 @@ std::string incompatibility_text(const IncompatibleRelease& broken) {
 // Shows a pipeline that lacks its post-deploy step.
 Cause with_deferred(const round::Record& record, Cause idle) {
   const std::vector<PendingMigration> pending = pending_migrations(record);
-  if (pending.empty()) return idle;
+  // No operator has asked for a revert's pause, so it must not be overlooked until the next drop.
+  if (pending.empty() && !(record.gate.paused && round::follows_revert(*record.gate.paused))) return idle;
   const bool one = pending.size() == 1;
   Cause out;
   out.attention = Attention::kWaits;
-  out.label = record.gate.paused ? "Paused" : "Pending";
-  out.step = pending.front().step.id.value;
-  out.text = escape_controls("Post-deploy migration " + describe(pending.front()) +
-                             (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
-                             " waiting for syzygy migrate --post-deploy" +
-                             (record.annex.deployers.empty() ? "" : " --deployed") +
-                             ", which each region runs after its deployment.");
+  if (!pending.empty()) out.step = pending.front().step.id.value;
   if (record.gate.paused) {
-    out.text += " Post-deploy migrations are paused.";
-    out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
-    out.next.push_back(suggest_gate_change(record, {"gate", "--resume"}, "When the incident is over"));
+    out.add(pause_text(record));
+    offer_resume(record, out);
     return out;
   }
+  out.label = "Pending";
+  out.add("Post-deploy migration " + describe(pending.front()) +
+          (one ? " is" : " and " + std::to_string(pending.size() - 1) + " more are") +
+          " waiting for syzygy migrate --post-deploy" + (record.annex.deployers.empty() ? "" : " --deployed") +
+          ", which each region runs after its deployment.");
   const round::CatalogEntry* entry = record.catalog->find(round::key_of(pending.front().step));
   if (entry != nullptr && entry->first_seen + kOverdueAfter <= record.now) {
     out.attention = Attention::kNeedsSomebody;
-    out.text += " None has run it for " + std::to_string(kOverdueAfter.count()) + " days; check the pipelines.";
+    out.add("None has run it for " + std::to_string(kOverdueAfter.count()) + " days; check the pipelines.");
   }
   return out;
 }
@@ -73,9 +74,8 @@ Cause with_misnamed_images(const round::Record& record, Cause cause) {
       if (round::release_of(record, presence) == name) parties.insert(presence.party);
     }
     if (parties.empty()) continue;
-    cause.text = escape_controls("An image with different migrations is running under the name " + abbreviated(name) +
-                                 " in " + names_of(parties) + ". ") +
-                 cause.text;
+    cause.add_background("An image with different migrations is running under the name " + abbreviated(name) + " in " +
+                         names_of(parties) + ".");
   }
   return cause;
 }
@@ -88,7 +88,9 @@ Cause with_overdue(const round::Record& record, Cause cause) {
     if (!is_stalled || alert.from > record.now) continue;
     cause.attention = Attention::kNeedsSomebody;
     cause.label = "Overdue";
-    cause.text = explain(record, alert).text;
+    Cause overdue = explain(record, alert);
+    cause.text = std::move(overdue.text);
+    cause.sentences = std::move(overdue.sentences);
     break;
   }
   return cause;
@@ -104,9 +106,9 @@ std::optional<Cause> incompatibility_cause(const round::Record& record) {
   out.label = "Action required";
   out.step = broken.front().why.step.value;
   for (const IncompatibleRelease& one : std::span(broken).first(std::min(broken.size(), kCommandsPerKind))) {
-    out.text += incompatibility_text(one) + " ";
+    out.add(incompatibility_text(one));
   }
-  out.text = escape_controls(out.text + "Deploy a release that has the applied migrations, or revert the migration.");
+  out.add("Deploy a release that has the applied migrations, or revert the migration.");
   out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
   return out;
 }
@@ -116,12 +118,10 @@ Cause with_rollbacks(const round::Record& record, Cause cause) {
   for (const RegionRollback& rollback : rollbacks_of(record))
     moves[{rollback.from, rollback.to}].push_back(rollback.party);
   if (moves.empty()) return cause;
-  std::string text;
-  for (const auto& [move, parties] : moves) {
-    text +=
-        names_of(parties) + " rolled back from " + abbreviated(move.first) + " to " + abbreviated(move.second) + ". ";
+  for (const auto& [move, parties] : moves | std::views::reverse) {
+    cause.add_background(names_of(parties) + " rolled back from " + abbreviated(move.first) + " to " +
+                         abbreviated(move.second) + ".");
   }
-  cause.text = escape_controls(text) + cause.text;
   if (cause.attention != Attention::kNeedsSomebody) cause.label = "Rolled back";
   const auto& [from, to] = moves.begin()->first;
   if (auto withdrawal = suggest_withdrawal(record, from, to)) cause.next.push_back(*std::move(withdrawal));
@@ -133,14 +133,19 @@ Cause with_release_state(const round::Record& record, Cause of_rounds) {
     const bool aborted = of_rounds.state == round::State::kDissolved || of_rounds.state == round::State::kFailed;
     of_rounds = with_rollbacks(record, aborted ? std::move(of_rounds) : with_deferred(record, std::move(of_rounds)));
   }
-  of_rounds = with_misnamed_images(record, with_overdue(record, std::move(of_rounds)));
+  of_rounds = with_store_loss(record, with_misnamed_images(record, with_overdue(record, std::move(of_rounds))));
   std::optional<Cause> broken = incompatibility_cause(record);
   if (!broken) return of_rounds;
   if (of_rounds.attention == Attention::kQuiet) return *std::move(broken);
   // The round keeps its text and commands, because it may need an operator too.
+  if (of_rounds.attention != Attention::kNeedsSomebody) {
+    for (NextCommand& next : of_rounds.next) next.recommended = false;
+  }
   of_rounds.attention = broken->attention;
   of_rounds.label = broken->label;
-  of_rounds.text = broken->text + " " + of_rounds.text;
+  broken->add(of_rounds);
+  of_rounds.text = std::move(broken->text);
+  of_rounds.sentences = std::move(broken->sentences);
   return of_rounds;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/reasons.h"
 #include "round/codec.h"
+#include "round/expiry.h"
 #include "round/view.h"
 
 namespace syzygy::engine {
@@ -20,7 +21,7 @@ std::string milestone_of(round::State state) { return std::string(round::to_stri
 }  // namespace
 
 bool TargetMachine::has_leases(const Record& record) {
-  return !record.guests.empty() || record.gate.expire_after.count() > 0 ||
+  return !record.guests.empty() || round::expiry_of(record).count() > 0 ||
          std::ranges::any_of(record.rounds, [](const round::Round& r) { return !round::is_final(r.state); });
 }
 

@@ -31,6 +31,8 @@ Kind kind_of(const api::Alert& alert) {
       return Kind::kIncompatible;
     case api::Alert::Kind::kFailed:
       return Kind::kFailed;
+    case api::Alert::Kind::kStoreLost:
+      return Kind::kStore;
     case api::Alert::Kind::kNoApplier:
     case api::Alert::Kind::kConflict:
     case api::Alert::Kind::kVotesExpired:
@@ -112,6 +114,8 @@ std::string_view headline(Kind kind) {
       return "has a stalled backfill";
     case Kind::kIncompatible:
       return "runs an incompatible release";
+    case Kind::kStore:
+      return "may have lost its settings";
     case Kind::kTest:
       break;
   }

@@ -28,10 +28,11 @@ enum class Kind : std::uint8_t {
   kBackfill,
   kIncompatible,
   kTest,
+  kStore,
 };
-inline constexpr std::array<std::string_view, 12> kKinds = {"waits",    "lost",     "failed",       "indeterminate",
-                                                            "applied",  "gate",     "stuck",        "overdue",
-                                                            "rejected", "backfill", "incompatible", "test"};
+inline constexpr std::array<std::string_view, 13> kKinds = {
+    "waits",   "lost",     "failed",   "indeterminate", "applied", "gate", "stuck",
+    "overdue", "rejected", "backfill", "incompatible",  "test",    "store"};
 constexpr std::string_view to_string(Kind kind) { return kKinds[static_cast<std::size_t>(kind)]; }
 
 enum class Format : std::uint8_t { kJson, kSlack };
@@ -54,8 +55,9 @@ struct Receiver {
   std::string address;  // as written
   Url url;
   Format format = Format::kJson;
-  std::vector<Kind> kinds = {Kind::kWaits, Kind::kLost,    Kind::kFailed,   Kind::kIndeterminate, Kind::kGate,
-                             Kind::kStuck, Kind::kOverdue, Kind::kRejected, Kind::kBackfill,      Kind::kIncompatible};
+  std::vector<Kind> kinds = {Kind::kWaits,    Kind::kLost,         Kind::kFailed,  Kind::kIndeterminate,
+                             Kind::kGate,     Kind::kStuck,        Kind::kOverdue, Kind::kRejected,
+                             Kind::kBackfill, Kind::kIncompatible, Kind::kStore};
   std::vector<std::string> targets = {"*"};
   Duration waits_longer_than = api::kDefaultPatience;
   std::string secret;  // the signing key; empty: do not sign

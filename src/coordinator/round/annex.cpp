@@ -15,6 +15,7 @@ IncarnationId annex_key() { return IncarnationId{"\nannex 1"}; }
 IncarnationId deployments_key() { return IncarnationId{"\nannex 2"}; }
 IncarnationId terms_key() { return IncarnationId{"\nannex 3"}; }
 IncarnationId deployers_key() { return IncarnationId{"\nannex 4"}; }
+IncarnationId expiry_key() { return IncarnationId{"\nannex 5"}; }
 
 template <class... Values>
 Answered annex_entry(const Values&... values) {
@@ -57,8 +58,12 @@ auto third_entry(Annex& annex) {
 
 auto fourth_entry(Annex& annex) { return std::tie(annex.deployers, annex.deferrals); }
 
+auto fifth_entry(Annex& annex) {
+  return std::tie(annex.default_expiry.after, annex.default_expiry.declined, annex.store_lost_at);
+}
+
 bool is_empty(const auto& fields) {
-  return std::apply([](const auto&... field) { return (field.empty() && ...); }, fields);
+  return std::apply([]<class... Field>(const Field&... field) { return ((field == Field{}) && ...); }, fields);
 }
 
 void pack_entry(Record& record, const IncarnationId& key, const auto& fields) {
@@ -79,6 +84,7 @@ Record pack_annex(Record record) {
   if (record.gate.opened && record.gate.opened->annexed) opened = std::exchange(record.gate.opened, std::nullopt);
   pack_entry(record, terms_key(), third_entry(record.annex));
   pack_entry(record, deployers_key(), fourth_entry(record.annex));
+  pack_entry(record, expiry_key(), fifth_entry(record.annex));
   const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
   if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
@@ -89,7 +95,8 @@ Record pack_annex(Record record) {
 bool unpack_annex(Record& record) {
   return unpack_first_entry(record) && unpack_deployments(record) &&
          unpack_entry(record, terms_key(), third_entry(record.annex)) &&
-         unpack_entry(record, deployers_key(), fourth_entry(record.annex));
+         unpack_entry(record, deployers_key(), fourth_entry(record.annex)) &&
+         unpack_entry(record, expiry_key(), fifth_entry(record.annex));
 }
 
 }  // namespace syzygy::round

@@ -7,6 +7,7 @@
 
 #include "base/join.h"
 #include "base/release_name.h"
+#include "round/pause.h"
 #include "round/reused_names.h"
 #include "round/step_state.h"
 #include "round/support.h"
@@ -51,7 +52,7 @@ class Evaluator {
     GateView view;
     view.step = index;
     view.overridden = opened != nullptr;
-    view.paused = gate_.paused.has_value();
+    view.paused = is_paused(record_, round_);
     for (const ReleaseName& release : named_) {
       if (!breaks(step, release)) view.tolerates.insert(release);
     }
@@ -154,6 +155,7 @@ class Evaluator {
         if (is_later && release_at(record_, run.release, run.since) == gone->first) last = stopped(party, run);
       }
     }
+    last.was_silent = !last.party.empty() && last.ended < when;
     last.ended = when;
     return last;
   }
@@ -330,10 +332,10 @@ std::size_t ready_steps(const Record& record, const Round& round, Instant now) {
   return takes_ballots(round.plan) ? gated_prefix(round.plan, std::min(voted, view.step)) : 0;
 }
 
-std::string why_not_clear(const GateView& view) {
+std::vector<std::string> obstacles_of(const GateView& view) {
   constexpr std::size_t kNamedMax = 4;
-  std::string text;
-  const auto add = [&](const std::string& part) { append_item(text, "; ", part); };
+  std::vector<std::string> clauses;
+  const auto add = [&](std::string clause) { clauses.push_back(std::move(clause)); };
   const auto first = [&](const auto& list) { return std::span(list).first(std::min(list.size(), kNamedMax)); };
   if (view.paused) add("post-deploy migrations are paused");
   for (const Running& one : first(view.holds)) {
@@ -358,16 +360,18 @@ std::string why_not_clear(const GateView& view) {
         " has run since the backfill began, and may have written rows that it missed");
   }
   for (const PartyName& party : first(view.blind)) add("no instance in " + party.value + " has ever reported");
-  if (text.empty() && view.unheard != Unheard::kNo) {
+  if (clauses.empty() && view.unheard != Unheard::kNo) {
     const bool outage = view.unheard == Unheard::kAfterOutage;
     add(std::string(outage ? "the daemon or its store was unavailable" : "the daemon's store is new") +
         ", and the instances have not had time to report");
   }
   if (view.unconfirmed)
     add("no earlier release has reported, so old code may be running without syzygy run or a sidecar");
-  if (text.empty() && view.hold_ends) add("the hold has not ended");
-  return text;
+  if (clauses.empty() && view.hold_ends) add("the hold has not ended");
+  return clauses;
 }
+
+std::string why_not_clear(const GateView& view) { return join_text(obstacles_of(view), "; "); }
 
 std::string release_text(const Stopped& stopped) {
   if (stopped.release.empty()) return "an unknown release";

@@ -57,6 +57,7 @@ struct Stopped {
   Instant ended;
   bool reused_name = false;  // its name had other migrations then
   bool is_last = true;       // see Suspension in vote_terms.h
+  bool was_silent = false;   // `ended` is when a silent instance of the release, in any party, was counted as stopped
 };
 
 // What the gate says of one step.
@@ -113,7 +114,9 @@ bool must_yield(const Record& record, const Round& round, Instant now);
 // The length of the longest prefix that has its quorum and passes the gate, as gated_prefix() limits it.
 std::size_t ready_steps(const Record& record, const Round& round, Instant now);
 
-// Why the gate is not clear, without times of day; empty if it is.
+// Why the gate is not clear, as clauses without times of day; empty if it is.
+std::vector<std::string> obstacles_of(const GateView& view);
+// The same in one line.
 std::string why_not_clear(const GateView& view);
 // Its release, as the subject of a sentence.
 std::string release_text(const Stopped& stopped);

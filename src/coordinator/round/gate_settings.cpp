@@ -139,6 +139,7 @@ class GateChange {
 
   void set_pause() {
     gate_.paused.reset();
+    record_.annex.store_lost_at = Instant{};
     if (*set_.pause) gate_.paused = waiver({});
     note(*set_.pause ? "post-deploy migrations are paused" : "post-deploy migrations are resumed");
   }
@@ -146,6 +147,7 @@ class GateChange {
   void set_expiry() {
     gate_.expire_after = *set_.expire_after;
     const bool expires = gate_.expire_after.count() > 0;
+    record_.annex.default_expiry.declined = !expires;
     gate_.expiry_from = expires ? draft_.now : Instant{};
     note(expires ? "silent instances expire after " + std::to_string(gate_.expire_after.count() / 1'000) + " s"
                  : "silent instances do not expire");

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "round/gate.h"
 #include "round/history.h"
+#include "round/pause.h"
 #include "round/transitions.h"
 
 namespace syzygy::round {
@@ -36,7 +38,11 @@ std::string quorum_was_there(const Record& record, const Round& round) {
 // 17: no instance that a step would break is running or silent, unless an override names it.
 std::string gate_was_clear(const Record& record, const Round& round) {
   if (!is_gated(round.plan)) return {};
-  if (record.gate.paused) return "17: elected while post-deploy migrations are paused";
+  const auto plain = std::ranges::count_if(
+      round.members, [](const Member& member) { return is_present(member) && member.vote_until == Instant{}; });
+  const bool needs_votes = is_forward(round.plan) && std::cmp_less(plain, round.effective.parties);
+  if (record.gate.paused && (needs_votes || !follows_revert(*record.gate.paused)))
+    return "17: elected while post-deploy migrations are paused";
   if (record.gate.mode != GateMode::kEnforce) return {};
   std::set<ReleaseName> named;
   for (const Member& member : round.members) {

@@ -6,6 +6,7 @@
 #include "round/failures.h"
 #include "round/format.h"
 #include "round/gate.h"
+#include "round/pause.h"
 #include "round/reused_names.h"
 #include "round/rules.h"
 
@@ -85,6 +86,11 @@ void learn_applied(Draft& draft, const Join& join) {
   ReleaseCatalog catalog = *record.catalog;
   if (join.snapshot->applied) {
     catalog.set_history(*join.snapshot->applied, record.order, draft.now);
+    // Django's --pre-deploy and a break-glass run revert without a round.
+    std::vector<Step> undone = join.snapshot->recent;
+    std::erase_if(
+        undone, [&](const Step& step) { return catalog.is_applied(step.id) || !record.catalog->is_applied(step.id); });
+    pause_after_revert(draft, undone);
   } else {
     for (const Step& step : join.snapshot->recent) catalog.record(step, record.order, draft.now);
   }
@@ -108,6 +114,7 @@ void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
       if (!ballot.steps.ranges.empty()) revoke_ballot(draft, ballot, "a migration was reverted; vote again");
     }
     end_ballots(draft);
+    pause_after_revert(draft, steps);
   }
   if (record.catalog->steps.empty() && !record.catalog->has_history) return;
   ReleaseCatalog catalog = *record.catalog;

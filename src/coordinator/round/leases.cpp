@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "round/expiry.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/rules.h"
@@ -94,7 +95,6 @@ void add_deadlines(const ReleaseGate& gate, Alarm& alarm) {
   for (const auto& [party, exemption] : gate.exempt) alarm.at(exemption.until);
   alarm.if_future(gate.unsure_until);
   if (gate.next_silence) alarm.at(*gate.next_silence);
-  if (const auto expiry = next_expiry(gate)) alarm.at(*expiry);
   if (gate.opened) alarm.at(gate.opened->until);
   for (const auto& [party, rejection] : gate.rejected) alarm.at(rejection.until);
 }
@@ -229,7 +229,7 @@ void on_grace(Draft& draft, const Grace& grace) {
   draft.record.graced_boot = grace.boot;
   // After an outage every instance is silent until its sidecar has reconnected.
   ReleaseGate& gate = draft.record.gate;
-  if (gate.expire_after.count() > 0) gate.expiry_from = draft.now + draft.settings.presence_lease;
+  if (expiry_of(draft.record).count() > 0) gate.expiry_from = draft.now + draft.settings.presence_lease;
   std::size_t extended = 0;
   const auto extend = [&](auto& holder) {
     // Once per lease: only a real renewal allows another grace, so that a crash loop cannot extend a lease
@@ -274,6 +274,7 @@ std::optional<Instant> next_wake(const Record& record, const Settings& settings)
   Alarm alarm{record.now};
   for (const auto& [party, excuse] : record.excuses) alarm.at(excuse.until);
   add_deadlines(record.gate, alarm);
+  if (const auto expiry = next_expiry(record)) alarm.at(*expiry);
   for (const auto& [party, ballot] : record.ballots) {
     alarm.at(ballot.is_current(record.now) ? ballot.voter.vote_until : forget_at(ballot));
   }

@@ -7,6 +7,7 @@
 #include "round/deployers.h"
 #include "round/deployments.h"
 #include "round/display_state.h"
+#include "round/expiry.h"
 #include "round/format.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
@@ -97,8 +98,9 @@ std::optional<Instant> first_to_end(const ReleaseGate& gate) {
   return first;
 }
 
-Instant expires_at(const ReleaseGate& gate, const Presence& silent) {
-  return std::max(silent.silent_since, gate.expiry_from) + gate.expire_after;
+// Under a default, a released daemon does not set `silent_since`.
+Instant expires_at(const Record& record, const Presence& silent) {
+  return std::max({silent.silent_since, silent.lease_until, record.gate.expiry_from}) + expiry_of(record);
 }
 
 void hear_others(Draft& draft, const std::vector<Attend::Heard>& heard) {
@@ -122,7 +124,7 @@ void fall_silent(Draft& draft) {
   for (auto& [instance, presence] : gate.presences.change()) {
     if (presence.silent || presence.lease_until > draft.now) continue;
     presence.silent = true;
-    if (gate.expire_after.count() > 0) presence.silent_since = draft.now;
+    if (expiry_of(draft.record).count() > 0) presence.silent_since = draft.now;
     note_once(draft, EventKind::kReleaseSilent, presence);
     parties.insert(presence.party);
   }
@@ -132,10 +134,10 @@ void fall_silent(Draft& draft) {
 
 void expire_silent(Draft& draft) {
   const ReleaseGate& gate = draft.record.gate;
-  if (gate.expire_after.count() == 0) return;
+  if (expiry_of(draft.record).count() == 0) return;
   std::vector<std::string> expired;
   for (const auto& [instance, presence] : gate.presences.all()) {
-    if (presence.silent && expires_at(gate, presence) <= draft.now) expired.push_back(instance);
+    if (presence.silent && expires_at(draft.record, presence) <= draft.now) expired.push_back(instance);
   }
   if (expired.empty()) return;
   remove_instances(draft, expired);
@@ -207,11 +209,11 @@ void end_presences(Draft& draft) {
   end_rejections(draft);
 }
 
-std::optional<Instant> next_expiry(const ReleaseGate& gate) {
+std::optional<Instant> next_expiry(const Record& record) {
   std::optional<Instant> next;
-  if (gate.expire_after.count() == 0) return next;
-  for (const auto& [instance, presence] : gate.presences.all()) {
-    if (presence.silent && (!next || expires_at(gate, presence) < *next)) next = expires_at(gate, presence);
+  if (expiry_of(record).count() == 0) return next;
+  for (const auto& [instance, presence] : record.gate.presences.all()) {
+    if (presence.silent && (!next || expires_at(record, presence) < *next)) next = expires_at(record, presence);
   }
   return next;
 }

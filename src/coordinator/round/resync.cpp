@@ -130,6 +130,7 @@ void discard_round(Draft& draft, const Round& round, std::string why) {
 
 void begin_resync(Draft& draft, const std::string& witness, std::string why) {
   Record& record = draft.record;
+  record.annex.store_lost_at = draft.now;
   record.resync = Resync{draft.now, draft.now + draft.settings.resync(), why, {}};
   const std::string seed = record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + witness + "\n" + why;
   remember_ended(record, std::exchange(record.epoch, sha256_hex(seed).substr(0, 32)));
@@ -237,6 +238,7 @@ void restore_from(Draft& draft, Resync& resync, const Snapshot& snapshot) {
 void adopt_idle_target(Draft& draft, const Command& command, const Snapshot& snapshot) {
   Record& record = draft.record;
   if (snapshot.token <= record.token || !begins_at_rest(record, snapshot)) return;
+  if (claimed_in_lost_epoch(snapshot.token, record.token)) record.annex.store_lost_at = draft.now;
   draft.raise_token(Token{snapshot.token.value + kLeap}, nullptr);
   // It also does not know which releases run, until the instances have reported again.
   const auto* join = std::get_if<Join>(&command);

@@ -346,11 +346,11 @@ struct ReleaseGate {
   std::optional<Instant> next_silence;  // no live instance's lease expires before this
   std::optional<Override> opened;
   std::optional<Waiver> unreported;          // old code without a sidecar is confirmed to have stopped
-  std::optional<Waiver> paused;              // has no steps: it holds all of them
+  std::optional<Waiver> paused;              // an operator's has no steps; see pause.h
   std::map<std::string, Waiver> compatible;  // by release name, or by a prefix of names followed by '*'
   std::map<PartyName, Rejection> rejected;
   Instant rejections_ended;  // an unknown instance may have run until then
-  Duration expire_after{0};  // a silent instance counts as ended after this long. 0: never
+  Duration expire_after{0};  // the target's own setting; see expiry.h
   Instant expiry_from;       // silence before this does not count: expiry was off, or the daemon was down
 
   friend bool operator==(const ReleaseGate&, const ReleaseGate&) = default;
@@ -478,6 +478,14 @@ struct StepFailure {
 // What pending migrations do, in the clients' words: "drop users.fax".
 using StepSummaries = std::map<StepKey, std::string>;
 
+// What decides whether silent instances expire in a target without a time of its own (expiry.h).
+struct DefaultExpiry {
+  Duration after{0};      // the daemon's setting. 0: it has none
+  bool declined = false;  // an operator has turned expiry off for the target
+
+  friend bool operator==(const DefaultExpiry&, const DefaultExpiry&) = default;
+};
+
 // State for which no record format has a field. Released daemons keep it without reading or updating it (annex.h), so
 // every rule must tolerate that it is missing or outdated.
 struct Annex {
@@ -499,6 +507,9 @@ struct Annex {
   // The fourth entry.
   std::map<PartyName, Deployer> deployers;
   std::vector<Deferral> deferrals;  // newest last
+  // The fifth entry.
+  DefaultExpiry default_expiry;
+  Instant store_lost_at;  // when a loss or restore of the store was noticed; 0 once an operator has paused or resumed
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };
@@ -566,6 +577,7 @@ struct Settings {
   // The limit for weight() (view.h), below the stores' limit for one value. Above half of it finished rounds retire
   // early; above it joins are refused.
   std::size_t record_bytes_max = 15 << 20;
+  Duration expire_after{0};  // of silent instances, in targets without a setting of their own. 0: never
 };
 
 }  // namespace syzygy::round

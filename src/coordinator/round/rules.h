@@ -119,7 +119,7 @@ void await_reports(Draft& draft);
 void end_presences(Draft& draft);
 // The instances are known to have ended.
 void remove_instances(Draft& draft, std::span<const std::string> instances);
-std::optional<Instant> next_expiry(const ReleaseGate& gate);
+std::optional<Instant> next_expiry(const Record& record);
 // Ends the exemptions and the override that have expired. (gate_settings.cpp)
 void end_gate_settings(Draft& draft);
 // Updates Round::hold_until, and notes each hold that has ended. (leases.cpp)

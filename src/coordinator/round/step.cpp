@@ -6,6 +6,7 @@
 
 #include "base/sha256.h"
 #include "round/election.h"
+#include "round/expiry.h"
 #include "round/format.h"
 #include "round/invariants.h"
 #include "round/quorum_times.h"
@@ -183,6 +184,7 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   note_quorum_times(changing, undecided);  // an excuse completes the quorum of a reopened round
   compare_gatherings(draft);
   track_holds(draft);
+  adopt_default_expiry(draft, commands);
 
   decision.events = std::move(draft.events);
   decision.wake_at = next_wake(changing, settings);

@@ -26,6 +26,7 @@ std::string missing_flags(const suggested::Command& command, const CommandFlags&
   add(suggested::kDatabase, "--database", flags.database);
   add(suggested::kDirectory, "--dir", flags.directory);
   add(suggested::kDaemon, "--daemon", flags.daemon);
+  add(suggested::kCredentials, "--token-file", flags.credentials);
   add(suggested::kReason, "--reason", flags.reason);
   return text;
 }

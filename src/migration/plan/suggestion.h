@@ -16,11 +16,21 @@ struct CommandFlags {
   std::string directory = {};  // --dir, --format
   std::string daemon = {};     // --daemon, and the flags for TLS and tokens
   std::string reason = {};     // --reason, with a placeholder
+  std::string credentials =
+      {};  // the token and certificate that `daemon` omits; for a command that runs in this one's place
 };
 
 namespace suggested {
 
-enum Group : unsigned { kTarget = 1, kRound = 2, kDatabase = 4, kDirectory = 8, kDaemon = 16, kReason = 32 };
+enum Group : unsigned {
+  kTarget = 1,
+  kRound = 2,
+  kDatabase = 4,
+  kDirectory = 8,
+  kDaemon = 16,
+  kReason = 32,
+  kCredentials = 64
+};
 
 struct Command {
   std::string_view name;
@@ -30,9 +40,9 @@ struct Command {
 inline constexpr Command kAbandon{"abandon", kTarget | kDatabase | kDirectory | kReason};
 inline constexpr Command kBackfillCancel{"backfill cancel", kTarget | kDatabase | kDaemon | kReason};
 inline constexpr Command kBackfillResume{"backfill resume", kTarget | kDatabase | kDaemon};
-inline constexpr Command kBackfillRun{"backfill run", kTarget | kDatabase | kDirectory | kDaemon};
+inline constexpr Command kBackfillRun{"backfill run", kTarget | kDatabase | kDirectory | kDaemon | kCredentials};
 inline constexpr Command kBackfillStatus{"backfill status", kTarget | kDatabase | kDaemon};
-inline constexpr Command kDoctor{"doctor", kDaemon};
+inline constexpr Command kDoctor{"doctor", kDaemon | kCredentials};
 inline constexpr Command kDroppedPurge{"dropped purge", kDatabase};
 inline constexpr Command kDroppedRestore{"dropped restore", kDatabase};
 inline constexpr Command kGuardInstall{"guard install", kDatabase};
@@ -43,7 +53,7 @@ inline constexpr Command kHistoryMarkApplied{"history mark-applied", kTarget | k
 inline constexpr Command kHistoryOfRounds{"history", kTarget | kDaemon};
 inline constexpr Command kHistoryRepair{"history repair", kDatabase | kReason};
 inline constexpr Command kList{"list", kDatabase | kDirectory};
-inline constexpr Command kMigrate{"migrate", kTarget | kRound | kDatabase | kDirectory | kDaemon};
+inline constexpr Command kMigrate{"migrate", kTarget | kRound | kDatabase | kDirectory | kDaemon | kCredentials};
 inline constexpr Command kPresence{"presence", kTarget | kDaemon};
 inline constexpr Command kRedo{"redo", kDatabase | kDirectory};
 inline constexpr Command kResolve{"resolve", kTarget | kDatabase | kDaemon | kReason};

@@ -19,6 +19,7 @@ std::string error_text(const Config& config, const Error& error) {
            " has joined it and it has no settings. List the known targets with: " +
            migration::suggest(migration::suggested::kTargetList, command_flags(config));
   }
+  if (error.code == ErrorCode::kPermissionDenied) return error.message;  // "party" is the name of a role here
   if (error.reason != "UNAUTHENTICATED" || config.token_file.empty())
     return complete_daemon_text(config, in_region_terms(config, error.message));
   return "the daemon rejected the token in " + escape_controls(config.token_file) +

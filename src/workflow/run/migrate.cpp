@@ -152,10 +152,12 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
 
 Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
                       Migrations migrations) {
-  advise_before_revert(context, migrations, *client);
+  const bool reverts_post_deploy = advise_before_revert(context, migrations);
   Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
                                     : coordinate(context, args, client, migrations);
   attend_to_copies(context, migrations, ended, client.get());
+  if (!context.config.revert_to.empty() && ended.steps_done > 0)
+    advise_after_revert(context, *client, reverts_post_deploy);
   return ended;
 }
 

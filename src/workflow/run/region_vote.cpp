@@ -250,7 +250,7 @@ bool has_same_vote(const v1::Target& target, const v1::Region& before) {
 }
 
 std::string missing_votes_advice(const Config& config, const v1::Target& target) {
-  if (!has_reports(target)) return "";
+  if (!has_reports(target) || target.has_paused()) return "";
   std::string text;
   for (const v1::Region& region : target.regions()) {
     const v1::Quorum* awaited = quorum_awaiting(target, region.party());

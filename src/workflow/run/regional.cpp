@@ -106,7 +106,8 @@ std::string waiting_reason(const Config& config, const v1::Round& round) {
   if (round.state() != v1::ROUND_STATE_GATHERING) return round_line({}, round) + ".";
   // The daemon's advice for missing votes is to skip a region, which is not for a routine wait.
   const v1::Cause& known = round.cause();
-  if (known.step().empty() && known.attention() != v1::ATTENTION_NEEDS_SOMEBODY && !known.missing().empty()) {
+  if (known.step().empty() && known.attention() != v1::ATTENTION_NEEDS_SOMEBODY && !known.missing().empty() &&
+      !round.gate().paused()) {
     return std::string("Waiting for region") + (known.missing_size() == 1 ? " " : "s ") +
            joined({known.missing().begin(), known.missing().end()}) + " to deploy and vote.";
   }

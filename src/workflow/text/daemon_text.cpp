@@ -36,6 +36,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {{"presence gate", kGateChange}},
     {migration::suggested::kPresence},
     {migration::suggested::kTargetList},
+    {{"target rebind", migration::suggested::kDaemon}, true},
     {migration::suggested::kMigrate},
 };
 

@@ -174,9 +174,13 @@ std::optional<std::string> target_event_line(const v1::Event& event) {
 std::string joined(const std::vector<std::string>& names) { return join_text(names, ", ", safe); }
 
 std::string stopped_text(const v1::StoppedRelease& stopped) {
-  return escape_controls((stopped.release().empty() ? "an unknown release" : abbreviated(stopped.release())) +
-                         " last ran" + (stopped.party().empty() ? "" : " in " + stopped.party())) +
-         " at " + time_text(stopped.at());
+  const std::string release = stopped.release().empty() ? "an unknown release" : abbreviated(stopped.release());
+  if (stopped.was_silent()) {
+    return "a silent instance of " + escape_controls(release) + " was confirmed gone or expired at " +
+           time_text(stopped.at());
+  }
+  return escape_controls(release + " last ran" + (stopped.party().empty() ? "" : " in " + stopped.party())) + " at " +
+         time_text(stopped.at());
 }
 
 std::string time_text(const google::protobuf::Timestamp& at) {
@@ -291,11 +295,17 @@ std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete)
 
 std::string votes_text(const v1::Round& round) {
   google::protobuf::RepeatedPtrField<std::string> here;
+  auto present = round.present();
   for (const v1::Member& member : round.members()) {
-    if (member.standing() == v1::Member::STANDING_COUNTED) *here.Add() = member.party();
+    if (member.standing() != v1::Member::STANDING_COUNTED) continue;
+    if (std::ranges::count(round.gate().suspended(), member.party()) == 0) {
+      *here.Add() = member.party();
+    } else if (present > 0) {
+      --present;
+    }
   }
   const auto needed = round.quorum().parties();
-  std::string text = fmt::format("{} of {}", std::min(round.present(), needed), needed);
+  std::string text = fmt::format("{} of {}", std::min(present, needed), needed);
   if (!here.empty()) text += ": " + listed(here) + (here.size() == 1 ? " has" : " have") + " voted";
   if (round.present() >= needed && round.missing().empty()) {
     return text + (round.waits_for().empty() ? "" : "; " + escape_controls(round.waits_for()));

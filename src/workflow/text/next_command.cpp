@@ -17,7 +17,8 @@ std::string complete_command(const v1::NextCommand& next, const Config& config) 
       text += " " + migration::shell_argument(words[i]);
     }
   }
-  return words[0] == "withdraw" ? text : text + daemon_flags(config);  // that command only edits files
+  const migration::CommandFlags flags = command_flags(config);
+  return text + (words[0] == "withdraw" ? flags.directory : flags.daemon);  // that command only edits files
 }
 
 Config config_to_apply(Config config, const v1::Target& target, const std::string& step) {

@@ -48,6 +48,11 @@ std::string round_flags(const Config& config) {
   return text + flag_text("--release", config.release, "");
 }
 
+std::string credential_flags(const Config& config) {
+  return flag_text("--cert-file", config.cert_file, "") + flag_text("--key-file", config.key_file, "") +
+         flag_text("--token-file", config.token_file, "");
+}
+
 }  // namespace
 
 std::string daemon_flags(const Config& config) {
@@ -58,10 +63,8 @@ std::string daemon_flags(const Config& config) {
   };
   flag("--daemon", config.daemon, kDefault.daemon);
   flag("--ca-file", config.ca_file, "");
-  flag("--cert-file", config.cert_file, "");
-  flag("--key-file", config.key_file, "");
   flag("--server-name", config.server_name, "");
-  flag("--token-file", config.token_file, "");
+  if (config.shares_credentials) text += credential_flags(config);
   if (config.tls && config.ca_file.empty()) text += " --tls";
   if (config.insecure_token) text += " --insecure-token";
   return text;
@@ -75,7 +78,8 @@ migration::CommandFlags command_flags(const Config& config) {
           .database = config.database.empty() ? "" : database_flags(config),
           .directory = directory_flags(config),
           .daemon = daemon_flags(config),
-          .reason = " --reason \"...\""};
+          .reason = " --reason \"...\"",
+          .credentials = config.shares_credentials ? "" : credential_flags(config)};
 }
 
 std::string rebind_command(const Config& config, const std::string& reason) {

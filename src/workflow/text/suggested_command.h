@@ -13,6 +13,7 @@ namespace syzygy::workflow {
 migration::CommandFlags command_flags(const Config& config);
 
 // " --daemon db:7411 --token-file token": the daemon's connection flags that differ from their defaults.
+// The token and the certificate are left out unless Config::shares_credentials is set.
 std::string daemon_flags(const Config& config);
 
 // " --database postgresql://db/orders --daemon db:7411", quoted for a shell. A URL that contains a secret is omitted if

@@ -75,7 +75,7 @@ class OnCall(CliTest):
             with self.subTest(screen):
                 site = self.two_wait()
                 said = site.status() if screen == "status" else syzygy("doctor", "--target", site.target, "--daemon", self.daemon.grpc).out
-                self.assertIn("Waiting for ap-south. Times out at ", said)
+                self.assertRegex(said, r"Waiting for ap-south\.(\n  -)? Times out at ")
                 command = re.search(r"(syzygy target excuse [^#\n]*)", said)
                 assert command is not None, said
                 run = typed(command[1])

@@ -1,9 +1,12 @@
 """The first screen describes the release, on a laptop and on a phone."""
 
+import contextlib
+import threading
 import unittest
 
-from ..support.processes import wait_until
-from .api import listed, new_request, step
+from ..support.daemon import Daemon
+from ..support.processes import SLOWNESS, wait_until
+from .api import Api, listed, new_request, step
 from .case import DashboardCase
 
 REGIONS = ["ap-south", "eu-west", "us-east"]
@@ -36,6 +39,17 @@ class Release(DashboardCase):
         body = {"party": region, "release": release, "instance": f"{region}-{release}", "host": f"web-{release}.{region}"}
         self.api.post(f"/v1/targets/{self.target}/presences", {**body, **more})
 
+    def keep_reporting(self, release, *regions):
+        def beat():
+            while not over.wait(0.2):
+                for region in regions:
+                    self.report(region, release)
+
+        over, thread = threading.Event(), threading.Thread(target=beat)
+        thread.start()
+        self.addCleanup(thread.join)
+        self.addCleanup(over.set)
+
     def deploy(self, region, release="v42", replaced="v41"):
         self.call(region, release)
         self.report(region, release)
@@ -54,7 +68,7 @@ class Release(DashboardCase):
             show.open(f"{self.daemon.url}/#/t/{self.target}")
             show.wait_text(".head .pill", label)
             visible = show.run(
-                """return [...document.querySelectorAll('.sentence, .release dd')].filter((node) => {
+                """return [...document.querySelectorAll('.sentence, .reasons li, .release dd')].filter((node) => {
                   const box = node.getBoundingClientRect();
                   return box.width > 0 && box.bottom <= innerHeight && box.right <= innerWidth;
                 }).map((node) => node.innerText).join(' ');"""
@@ -79,6 +93,8 @@ class Release(DashboardCase):
 
     def confirm(self, action):
         self.browser.click(f'.cause [data-act="{action}"]')
+        if action == "gone":
+            self.browser.click('#act [name="looked"]')
         self.browser.type('#act [name="reason"]', "errors in us-east")
         self.browser.type('#act [name="actor"]', "Ada")
         self.browser.click('#act [type="submit"]')
@@ -124,6 +140,27 @@ class Release(DashboardCase):
         self.assertIn("syzygy withdraw 0042", self.browser.text(".cause"))
         self.assertIn(f"--region ap-south --release {NEW}", self.browser.text(".regions"))
         self.assertEqual(self.offers(), ["pause", "sever"])
+
+    def test_a_rollback_and_a_crash_have_one_sentence_and_one_step_in_checkout(self):
+        self.daemon = self.enterContext(contextlib.closing(Daemon("--presence-lease", f"{3 * SLOWNESS}s")))
+        self.api = Api(self.daemon.url)
+        self.call("eu-west", "v41")
+        self.report("ap-south", "v41", instance="crashed")
+        for region in REGIONS:
+            self.report(region, "v41")
+            self.deploy(region)
+            self.vote(region, deployed=True)
+        self.report("us-east", "v41")
+        self.report("us-east", "v42", ended=True)
+        self.report("us-east", "v41", ended=True)
+        self.keep_reporting("v42", "ap-south", "eu-west")
+        self.first_screen("Action required", "us-east rolled back from v42 to v41.", "1 instance of v41 in ap-south stopped reporting")
+        self.assertEqual(self.browser.all(".cause .sentence"), ["The release gate holds 0042_drop_fax."])
+        self.assertEqual(self.browser.all(".cause .counts li"), ["2 voted", "1 suspended"])
+        self.assertEqual(self.offers(), ["gone", "pause", "sever"])
+        self.confirm("gone")
+        self.browser.wait_text(".head .pill", "Rolled back")
+        self.browser.open("about:blank")  # before its daemon stops
 
     def test_a_hold_is_paused_and_resumed_in_billing(self):
         for region in REGIONS:

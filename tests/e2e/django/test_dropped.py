@@ -137,11 +137,13 @@ class DroppedTest(OnlineTest):
         schedule("--deployed")
         self.assertEqual(self.columns(), ["size"])
         waited = self.manage("migrate", "shop", "0001", "--quorum-timeout", "1", code=81)
-        run_program(waited, "presence gate")
         reverted = self.manage(*shlex.split(re.search("run: python manage.py (.*)", waited)[1]))
         run_program(reverted, "dropped restore")
         schedule("--deployed")
         self.assertEqual(self.shop.query("SELECT id, note FROM shop_order WHERE size IS NULL ORDER BY id"), NOTES)
+        run_program(reverted, "presence gate --resume")
+        schedule("--deployed")
+        self.assertEqual(self.columns(), ["size"])
 
     def test_the_limit_is_foreseen_and_stops_the_migration(self):
         self.change(REMOVE)

@@ -58,7 +58,6 @@ class Rollback(CliTest):
         self.release(DROP_FAX)
         self.cli("v1", "migrate", "--pre-deploy", code=65)
         waited = self.shop.run("eu", "v2", "migrate", "--revert-to", "0001", "--timeout", "1ms").err
-        self.type(waited, "presence gate --pause")
         reverted = self.type(waited, "migrate")
         self.sql("INSERT INTO users (id, visits) VALUES (2, 7)")
         restored = self.type(reverted, "dropped restore")
@@ -71,9 +70,16 @@ class Rollback(CliTest):
         self.assertEqual(self.sql("SELECT id, fax, visits FROM users ORDER BY id"), [(1, "555", None), (2, "", 7)])
         self.type(restored, "presence gate --resume")
 
-    def test_the_drop_can_run_again(self):
+    def test_the_drop_runs_again_only_after_a_resume(self):
         self.release(DROP_FAX)
-        self.type(self.cli("v2", "migrate", "--revert-to", "0001", "--pre-deploy"), "dropped restore")
+        reverted = self.cli("v2", "migrate", "--revert-to", "0001", "--pre-deploy")
+        self.type(reverted, "dropped restore")
+        status = self.cli("v2", "status")
+        self.assertRegex(status, r"are paused, because migration 0002\S* was reverted\.\n\n  Next step\n.*gate --resume")
+        self.assertNotIn("--deployed", status)
+        self.post_deploy("--deployed")
+        self.assertEqual(self.sql("SELECT fax FROM users"), [("555",)])
+        self.type(reverted, "presence gate --resume")
         self.post_deploy("--deployed")
         self.assertEqual(self.sql("SELECT * FROM users"), [(1, None)])
         self.cli("v2", "dropped", "restore", "users.fax")

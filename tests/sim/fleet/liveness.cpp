@@ -1,6 +1,7 @@
 #include "tests/sim/fleet/liveness.h"
 
 #include "round/gate.h"
+#include "round/pause.h"
 #include "round/view.h"
 
 namespace syzygy::fleet {
@@ -62,6 +63,8 @@ bool all_have_voted(const Facts& facts, const Caller& caller, std::size_t drop, 
 }  // namespace
 
 void check_liveness(World& world, const Facts& facts, std::span<const Caller> callers) {
+  const auto& pause = world.record().gate.paused;
+  if (pause && round::follows_revert(*pause)) return;  // until the operator follows the advice to resume
   if (facts.paused || round::holder(world.record()) != nullptr) return;
   const Application& application = world.application;
   for (const Caller& caller : callers) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/regions.h"
+#include "round/expiry.h"
 #include "round/gate.h"
 #include "round/support.h"
 #include "transport/wire/response.h"
@@ -72,7 +73,6 @@ void write_settings(const round::ReleaseGate& gate, v1::Target* message) {
   for (const auto& [pattern, waiver] : gate.compatible) {
     (*message->add_compatible() = waiver_of(waiver)).set_release(pattern);
   }
-  if (gate.expire_after.count() > 0) *message->mutable_expire_after() = to_proto(gate.expire_after);
 }
 
 }  // namespace
@@ -93,7 +93,8 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
   for (const round::Stopped& last : view.suspended) gate.add_suspended(last.party.value);
   if (view.hold_restarted_by) {
     v1::StoppedRelease& stopped = *gate.mutable_hold_restarted_by();
-    stopped.set_party(view.hold_restarted_by->party.value);
+    stopped.set_was_silent(view.hold_restarted_by->was_silent);
+    if (!stopped.was_silent()) stopped.set_party(view.hold_restarted_by->party.value);
     stopped.set_release(view.hold_restarted_by->release.value);
     *stopped.mutable_at() = to_proto(view.hold_restarted_by->ended);
   }
@@ -111,6 +112,8 @@ void write_gate(const round::Record& record, const round::Round& r, Instant now,
 
 void write_gate(const round::Record& record, Instant now, v1::Target* message) {
   write_settings(record.gate, message);
+  if (const Duration after = round::expiry_of(record); after.count() > 0)
+    *message->mutable_expire_after() = to_proto(after);
   std::map<ReleaseName, round::Compatibility> checked;
   const auto pending =
       record.gate.presences.all().empty() ? std::vector<api::PendingMigration>{} : api::pending_migrations(record);

@@ -167,11 +167,16 @@ void write(const round::Round& r, const round::Outcome& outcome, v1::Outcome* me
 void write(const api::Cause& cause, v1::Cause* message) {
   message->set_attention(static_cast<v1::Attention>(cause.attention));  // the same numbers
   message->set_text(cause.text);
+  if (!cause.sentences.empty()) {
+    message->set_headline(cause.sentences.front());
+    message->mutable_reasons()->Add(cause.sentences.begin() + 1, cause.sentences.end());
+  }
   for (const std::string& count : cause.counts) message->add_counts(count);
   for (const api::NextCommand& next : cause.next) {
     v1::NextCommand* added = message->add_next();
     added->set_command(next.command);
     added->set_does(next.does);
+    added->set_recommended(next.recommended);
     for (const std::string& argument : next.arguments) added->add_arguments(argument);
   }
   message->set_round_id(cause.round.value);

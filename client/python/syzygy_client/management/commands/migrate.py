@@ -173,6 +173,7 @@ class Command(_Base):
         with way.advising():
             if not (isinstance(way, Round) and options.get("checks_rollout")) or way.may_vote():
                 way.migrate()
+        way.keeper.advise_after_revert()
         if options.get("checks_release"):
             way.refuse_incompatible()
         if _has_kept_to_drop(options):

@@ -20,8 +20,16 @@ function excuseButton(target, name) {
 // The daemon suggests an excuse only for a region that may be down.
 const offersExcuse = ({missing = [], next = []}) => missing.length === 1 && next.some((one) => beginsWith(one, 'target', 'excuse'));
 
-// Beside the sentence that says why it stands still.
-function actionsFor(target, cause, round) {
+// The button that does what a suggested command does; null if there is none.
+function buttonFor(target, next) {
+  const of = {target: target.name, primary: true};
+  if (beginsWith(next, 'presence', 'gate', '--resume')) return act('resume', 'Resume…', of);
+  if (beginsWith(next, 'presence', 'confirm-gone', '--unreported')) return act('unreported', 'Confirm stopped…', of);
+  return beginsWith(next, 'presence', 'confirm-gone') ? act('gone', 'Confirm stopped…', {...of, party: next.arguments[2]}) : null;
+}
+
+// Beside the sentence that says why it stands still. `primary` is the button of the next step, or null.
+function actionsFor(target, cause, round, primary) {
   const {key} = state(round.state);
   const of = {target: target.name, round: round.id};
   const missing = cause.missing || [];
@@ -35,8 +43,8 @@ function actionsFor(target, cause, round) {
     ['ELECTED', 'APPLYING', 'RECOVERING'].includes(key) && !round.severReason ? act('sever', 'Stop migration…', of) : null,
     // With a database, resolving claims its fence first, which only the command can.
     key === 'INDETERMINATE' && !target.binding ? act('resolve', 'Resolve…', of) : null,
-  ].filter(Boolean);
-  return buttons.length ? h('p', {class: 'actions'}, buttons) : null;
+  ].filter((button) => button && !(primary && primary.dataset.act === button.dataset.act));
+  return primary || buttons.length ? h('p', {class: 'actions'}, primary, buttons) : null;
 }
 
 const ACTS = {
@@ -66,6 +74,13 @@ const ACTS = {
     button: 'Confirm',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmGone: d.party}),
   },
+  unreported: {
+    title: (d) => `Confirm that the previous release of ${d.target} has stopped`,
+    what: () => 'No earlier release has reported, so the daemon cannot see it. Check every region first: a post-deploy migration can break old code.',
+    fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I have verified that it is not running')],
+    button: 'Confirm',
+    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmUnreported: true}),
+  },
   pause: {
     title: (d) => `Pause the post-deploy migrations of ${d.target}`,
     what: () => 'No post-deploy migration starts until you resume them, so a rollback stays possible. Votes and deployments are not affected.',
@@ -75,7 +90,8 @@ const ACTS = {
   },
   resume: {
     title: (d) => `Resume the post-deploy migrations of ${d.target}`,
-    what: () => 'A migration that waits for nothing else can start immediately, and may rule out a rollback.',
+    what: () => 'A migration that waits for nothing else can start immediately, and may rule out a rollback. ' +
+      'That includes a reverted migration that the deployed release still has.',
     fields: () => [],
     button: 'Resume',
     send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), resume: true}),

@@ -45,6 +45,24 @@ const beginsWith = (next, ...words) => words.every((word, i) => (next.arguments 
 // The page has the table of regions, and a button that pauses.
 const isOnPage = (next) => beginsWith(next, 'presence', '--target') || (mayAct() && beginsWith(next, 'presence', 'gate', '--pause'));
 
+// One step is in view, as a button if the page has one. The other commands are a click away.
+function nextStep(target, cause, round) {
+  const all = (cause.next || []).filter((next) => !isOnPage(next));
+  const step = all.some((next) => next.recommended) ? all.filter((next) => next.recommended) : all.slice(0, 1);
+  const button = step.length === 1 && step[0].recommended ? buttonFor(target, step[0]) : null;
+  const others = all.filter((next) => button || !step.includes(next));
+  return [
+    button ? h('p', {class: 'does next'}, step[0].does, ':') : nextCommands({next: step}),
+    actionsFor(target, cause, round, button),
+    others.length ? h('details', {class: 'others', 'data-key': 'commands', open: known.open.has('commands')},
+      h('summary', null, button ? 'Commands' : 'Other commands'), nextCommands({next: others})) : null,
+  ];
+}
+
+function explanation({headline, reasons = []}, text) {
+  return [h('p', {class: 'sentence'}, headline || text), reasons.length ? h('ul', {class: 'reasons'}, reasons.map((reason) => h('li', null, reason))) : null];
+}
+
 // A short headline, then the error, what it has left behind, and its hint.
 function failure(round) {
   const {failedStep, applierParty, message = ''} = round.outcome;
@@ -78,9 +96,8 @@ function causeSection(target) {
   const times = clocks(cause, round);
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
     isOnHold(cause, round) ? holdEnd(cause) : null,
-    failed ? failure(round) : h('p', {class: 'sentence'}, text),
+    failed ? failure(round) : explanation(cause, text),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
-    nextCommands({next: (cause.next || []).filter((next) => !isOnPage(next))}),
-    actionsFor(target, cause, round || {}));
+    nextStep(target, cause, round || {}));
 }

@@ -113,7 +113,7 @@ function regionRow(region, blocking, target) {
     h('td', {'data-column': 'instances'}, instances.length ? [instanceBar(running), h('ul', null, instances)] : h('p', {class: 'quiet'}, region.idleRelease ? 'none (idle)' : 'none'),
       region.rejected ? pill('Reports rejected', 'bad') : null),
     h('td', {'data-column': 'blocks', 'data-empty': !region.blocksStep}, region.blocksStep ? [h('span', {class: 'mono'}, region.blocksStep), h('small', null, region.blocks)] : '–',
-      running.some((group) => group.silent && blocks(group)) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
+      running.some((group) => group.silent) ? act('gone', 'Confirm stopped…', {party: region.party, target: target.name}) : null));
 }
 
 // No schedule votes for an idle region or one that needs --deployed, so its pipeline must, once it has deployed a release with the pending migrations.
@@ -122,7 +122,7 @@ function voteCommands(target) {
   const word = (text) => (/^[\w.:@/+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
   const isSettled = (region) => region.needsDeployed && (region.running || []).every((group) => !group.lacksPending);
   const lacksVote = (region) => region.blocksStep && (region.idleRelease || isSettled(region));
-  const next = (target.regions || []).filter((region) => lacksVote(region) && !region.rejected && pendingRelease).map((region) => ({
+  const next = (target.regions || []).filter((region) => lacksVote(region) && !region.rejected && pendingRelease && !target.paused).map((region) => ({
     does: `Once ${region.party} has deployed ${abbreviated(pendingRelease)}, vote from that release's checkout`,
     command: `syzygy migrate --post-deploy --deployed --target ${word(target.name)} --region ${word(region.party)} --release ${word(pendingRelease)}`}));
   return nextCommands({next});

@@ -91,6 +91,7 @@ function partiesSection(round, target) {
   }
   const here = [...members.values()].filter((m) => standing(m) === 'COUNTED');
   const present = round.present || here.length;
+  const suspended = here.filter((m) => gathers && round.gate && regionOf(target, m.party).suspendedBy);
   const want = needed(round);
   const applier = round.applier || {};
   const outcome = round.outcome || {};
@@ -127,6 +128,7 @@ function partiesSection(round, target) {
   if (unnamed) tiles.push(party(plural(unnamed, 'more region', 'more regions'), 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
 
   const tile = (m) => {
+    if (suspended.includes(m)) return party(m.party, 'wait', [h('b', null, 'vote suspended'), m.host]);
     const applies = applier.incarnation && m.incarnation === applier.incarnation;
     const ran = over && outcome.applierParty === m.party;
     const how = applies && !over ? (applier.settling ? 'is checking the outcome' : 'is applying')
@@ -153,7 +155,7 @@ function partiesSection(round, target) {
     tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : timedOut.includes(m.party) ? 'timed out' : words[standing(m)] || 'not counted'), m.host || '']));
   }
   const tookPart = [...members.values()].filter((m) => ['COUNTED', 'LAPSED', 'LEFT'].includes(standing(m)) && !absent.has(m.party)).length;
-  return h('section', null, h('h2', null, `Regions: ${Math.max(present, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
+  return h('section', null, h('h2', null, `Regions: ${Math.max(present - suspended.length, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
     rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
 }
 

@@ -1,0 +1,53 @@
+#include "round/pause.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/step_order.h"
+#include "round/gate.h"
+#include "round/support.h"
+
+namespace syzygy::round {
+namespace {
+
+// Whether the processes that wait without voting complete the quorum by themselves.
+bool has_plain_quorum(const Record& record, const Round& round) {
+  const auto is_plain = [](const Support::Backer& backer) { return backer.member->vote_until == Instant{}; };
+  return std::cmp_greater_equal(std::ranges::count_if(Support(record, round).of(0), is_plain), round.effective.parties);
+}
+
+// The stage of a down step says nothing about that of its migration.
+bool reverts_gated_step(const ReleaseCatalog& catalog, const Step& step) {
+  if (step.direction != Direction::kDown) return false;
+  const bool is_applied = catalog.is_applied(step.id);  // a join may have listed the history during the revert
+  for (auto at = catalog.steps.lower_bound({step.id, ""}); at != catalog.steps.end() && same_id(at->first.id, step.id);
+       ++at) {
+    if (at->second.applied == is_applied && at->second.stage != Stage::kPreDeploy) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+bool is_paused(const Record& record, const Round& round) {
+  if (!record.gate.paused) return false;
+  if (!follows_revert(*record.gate.paused)) return true;
+  // A round that was elected has passed the pause, or was planned while the reverted steps were applied.
+  return round.state == State::kGathering && is_forward(round.plan) && !has_plain_quorum(record, round);
+}
+
+void pause_after_revert(Draft& draft, std::span<const Step> done) {
+  Record& record = draft.record;
+  if (record.gate.paused || (record.ballots.empty() && record.annex.deployers.empty())) return;
+  Waiver pause{.actor = "syzygyd", .reason = {}, .at = draft.now, .steps = {}};
+  for (const Step& step : done) {
+    if (!reverts_gated_step(*record.catalog, step)) continue;
+    pause.steps.insert(tag_of(step));
+    pause.reason = "migration " + step.id.value + " was reverted";
+  }
+  if (pause.steps.empty()) return;
+  draft.note(EventKind::kGateSet).text = "post-deploy migrations are paused: " + pause.reason;
+  record.gate.paused = std::move(pause);
+}
+
+}  // namespace syzygy::round
