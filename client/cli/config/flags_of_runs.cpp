@@ -38,8 +38,9 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   flags
       ->list("--repeatable", s.repeatable,
              "With --pre-deploy or --post-deploy: whether this release's text of a Flyway R__ file replaces the "
-             "applied text. Without FILE, it covers the files that migrate asks about. Not allowed in syzygy.toml")
-      ->type_name("[FILE=]run|skip")
+             "applied text: FILE=run or FILE=skip. Without FILE=, the answer covers every file that migrate asks "
+             "about. Not allowed in syzygy.toml")
+      ->type_name("ANSWER")
       ->group("Migrations");
   flags
       ->list("--accept-data-loss", s.accept_data_loss,
