@@ -6,6 +6,7 @@ from typing import Any
 from tests.e2e.support import tools
 
 from .. import schema as s
+from ..checkout import Checkout
 from ..release import Migration
 from . import sql
 from .node import NodeProject
@@ -18,11 +19,25 @@ class TypeOrm(NodeProject, CapturedProject):
     migrate = "typeorm migration:run -d data-source.js"
     history_tables = "migrations*"
 
+    def __init__(self, checkout: Checkout) -> None:
+        super().__init__(checkout)
+        self._enum_names: dict[str, str] = {}  # by column
+
     def packages(self) -> str:
         return tools.node_orms()
 
     def write_models(self, schema: s.Schema) -> None:
-        self.checkout.write("entities.json", json.dumps([_entity(table, schema) for table in schema.values()], indent=2))
+        entities = [_entity(table, schema) for table in schema.values()]
+        for entity in entities:
+            self._keep_enum_names(entity)
+        self.checkout.write("entities.json", json.dumps(entities, indent=2))
+
+    def _keep_enum_names(self, entity: dict[str, Any]) -> None:
+        """After the table's rename, as docs/capture.md prescribes."""
+        for name, column in entity["columns"].items():
+            default = f"{entity['tableName']}_{name}_enum"
+            if "enum" in column and self._enum_names.setdefault(name, default) != default:
+                column["enumName"] = self._enum_names[name]
 
     def write_migration(self, migration: Migration, schema: s.Schema) -> None:
         timestamp = 1735689600000 + self.number
