@@ -116,7 +116,7 @@ TEST(Cleanups, AreAQuestionOnlyIfNewCodeMayNeedThem) {
                              "UPDATE t SET n = 0 WHERE n < 0; ALTER TABLE t ADD CHECK (n >= 0)",
                              "UPDATE t SET n = abs(n) WHERE n < 0; CREATE UNIQUE INDEX ON t (n)"}) {
     const std::string cleanup = std::string(change).substr(0, std::string(change).find(';'));
-    EXPECT_THAT(files_of(kCleanedTable, change), refusal("needs clean rows, and old code tolerates")) << change;
+    EXPECT_THAT(files_of(kCleanedTable, change), refusal("rows cleaned, and old code tolerates")) << change;
     EXPECT_THAT(files_of(kCleanedTable, change, answering_line(Stage::kPreDeploy)),
                 AllOf(Contains(pre_deploy(cleanup)), Contains(post_deploy(cleanup))));
   }

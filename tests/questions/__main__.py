@@ -21,7 +21,11 @@ def choices() -> list[tuple[Example, Diagnostic, list[str]]]:
 
 def print_quiz() -> None:
     for number, (example, one, fixes) in enumerate(choices(), 1):
-        print(f"## {number}\nYour migration:\n{example.sql}\nYour situation: {example.situation}\nThe program says: {one.problem}")
+        print(f"## {number}\nYour situation: {example.situation}")
+        for title, sql in (("Released", example.merged), ("Your earlier migration", example.earlier), ("Your migration", example.sql)):
+            if sql:
+                print(f"{title}:\n{sql}")
+        print(f"The program says: {one.file}: {one.problem}\n  {one.line} | {one.statement}")
         print(one.question, *(f"  {choice}) {fix}" for choice, fix in enumerate(fixes, 1)), *one.notes, "", sep="\n")
 
 

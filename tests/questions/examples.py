@@ -5,7 +5,7 @@ import shlex
 import subprocess
 import tempfile
 import tomllib
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from ..e2e.support.diagnostics import Diagnostic, diagnostics_in
@@ -30,6 +30,8 @@ class Example:
     settings: str = ""
     dialect: str = "postgresql"
     format: str = "plain"
+    merged_files: dict[str, str] = field(default_factory=dict)
+    files: dict[str, str] = field(default_factory=dict)
 
     def diagnostic(self) -> Diagnostic:
         """That of the rule which the example is named after, or else the first question."""
@@ -55,8 +57,10 @@ class _Repository:
         (self._root / "syzygy.toml").write_text(settings)
         self._add("schema", _SQLITE_SCHEMA if example.dialect == "sqlite" else (HERE / "schema.sql").read_text())
         self._add("merged", example.merged)
+        self._write(example.merged_files)
         for words in (["init", "--template=", "--initial-branch=main"], ["add", "."], ["commit", "-m", "base"], ["switch", "-c", "change"]):
             self._run(*_GIT, *words).check_returncode()
+        self._write(example.files)
         self._add("earlier", example.earlier)
         self._add("change", example.sql)
         with open(self._root / self._files[-1], "a") as file:
@@ -66,13 +70,17 @@ class _Repository:
     def _add(self, name: str, sql: str) -> None:
         if not sql:
             return
-        stem = f"m/000{len(self._files) + 1}_{name}"
+        stem = ("m/V{}__{}" if self._example.format == "flyway" else "m/000{}_{}").format(len(self._files) + 1, name)
         self._files.append(f"{stem}/migration.sql" if self._example.format == "prisma" else f"{stem}.sql")
-        path = self._root / self._files[-1]
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(sql + "\n")
+        self._write({self._files[-1]: sql})
         if sql.startswith(_SPLIT_COMMENT):
             self._syzygy("split FILE" + sql.splitlines()[0].removeprefix(_SPLIT_COMMENT)).check_returncode()
+
+    def _write(self, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            path = self._root / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text + "\n")
 
     def _syzygy(self, command: str) -> subprocess.CompletedProcess[str]:
         return self._run(os.environ["SYZYGY"], *shlex.split(command.replace("FILE", self._files[-1])))

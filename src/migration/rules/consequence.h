@@ -43,16 +43,18 @@ struct Ruling {
   std::string_view if_no = "if running code may be affected";
   // When to accept the harm, and what happens then.
   std::string_view if_yes = "if no running code is affected, run the statement as written";
-  bool fails_on_any_row =
-      false;  // so an ignore comment, which would only move the failure to production, is not offered
 };
 
 inline constexpr std::string_view kMoveLater =
     "move the statement to a post_deploy migration, which runs once old code has stopped";
+inline constexpr std::string_view kCleanAndMoveLater =
+    "move the statement to a post_deploy migration, which runs once old code has stopped, and correct the violating "
+    "rows first";
 inline constexpr std::string_view kKeepBothNames =
     "keep the name, or add the new one now and drop the old one in a post_deploy migration";
 inline constexpr std::string_view kUseNewColumn =
-    "add a column of the new type under a new name, so that each release has its own column";
+    "add a column of the new type under a new name, fill that column with an UPDATE, and drop the old one; split then "
+    "keeps both columns until old code has stopped";
 inline constexpr std::string_view kIfOldCodeViolates = "if old code may violate the constraint";
 inline constexpr std::string_view kIfOldCodeObeys =
     "if old code never violates the constraint, enforce the constraint while old code still runs";
@@ -60,7 +62,7 @@ inline constexpr std::string_view kToKeepValues = "to keep the values";
 inline constexpr std::string_view kIfValuesMayBeLost = "if the values may be lost, let the release discard them";
 inline constexpr std::string_view kToKeepWrites = "to keep every write";
 inline constexpr std::string_view kIfWritesMayBeLost =
-    "if the copy misses no write, or the missed writes may be lost, keep only what was copied";
+    "if the copy misses nothing, or writes may be lost, keep only the copy";
 
 // The ruling's question about, for example, "table orders" and "column orders.total".
 std::string question_about(const Ruling& ruling, std::string_view object, std::string_view column = {});

@@ -189,6 +189,7 @@ class Report {
     ObjectName about = {};     // for a summary of several findings
     // Replaces `safe` with a form that keeps the migration's stage, which is nullopt if it is unknown.
     std::function<std::string(std::optional<Stage>)> safe_in_stage = {};
+    bool fails_on_any_row = false;  // an ignore comment would only move the failure to production
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

@@ -51,7 +51,8 @@ class Questions(unittest.TestCase):
         self.assertEqual(judge_lengths(list(self.printed.values()))[1], [])
 
     def test_a_statement_that_fails_on_any_row_is_offered_no_comment(self):
-        self.assertEqual(self.printed["required-column-in-check"].fixes, ("syzygy split",))
+        for name in ("required-column-in-check", "unfilled-column-in-check"):
+            self.assertEqual(self.printed[name].fixes, ("syzygy split",))
 
 
 if __name__ == "__main__":

@@ -205,8 +205,8 @@ class EnumWriter {
            "Does new code work " + meanwhile + "?",
            {stage_fix("if new code works " + meanwhile + ", replace the type once old code has stopped",
                       Stage::kPostDeploy),
-            model_fix("if new code needs the final type from the start, only add values now, and replace the type once "
-                      "the released code accepts all of them")}});
+            model_fix("if new code needs the final type, take two releases: first only add values, and ship code that "
+                      "reads every value and writes only the final ones; then replace the type")}});
     }
     std::vector<Restated> result;
     std::size_t next = 0;

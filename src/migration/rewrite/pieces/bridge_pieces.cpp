@@ -126,7 +126,7 @@ Result<void> check_publications(const Context& context, const Preconditions& pre
   const std::string publication = current_attachments(context).publication_of(preconditions.table);
   if (publication.empty()) return {};
   return context.refuse(
-      {.problem = what + ". The recipe adds " + needs + ", which is in publication " + publication +
+      {.problem = what + ". During the deployment, that adds " + needs + ", which is in publication " + publication +
                   ", and a subscriber that lacks the column stops",
        .question = "Will you add " + needs + " on each subscriber before this migration runs?",
        .fixes = {split_fix("if every subscriber will have the column, let the steps change the published table",

@@ -36,10 +36,11 @@ Fix default_fix(std::string words, const Action& column, std::string_view value)
 
 std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
                                        std::string question, std::vector<Fix> other_fixes) {
-  other_fixes.insert(other_fixes.begin(),
-                     default_fix("to store a value in the rows that have none for " + column.part +
-                                     ", replace EXPRESSION with that value in SQL, such as 0 or 'none'",
-                                 column));
+  other_fixes.insert(
+      other_fixes.begin(),
+      default_fix("to store a value in the rows that have none for " + column.part +
+                      ", replace EXPRESSION with that value in SQL, such as 0 or, quoted for the shell, \"'none'\"",
+                  column));
   return context.refuse({"SPLIT_DEFAULT_NEEDED",
                          std::move(problem),
                          std::move(question),

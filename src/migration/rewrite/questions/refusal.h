@@ -19,11 +19,12 @@ struct Refusal {
   std::string question = {};
   std::vector<Fix> fixes = {};
   std::map<std::string, std::string> metadata = {};
+  bool states_late_effects = false;  // its fixes say themselves what a late run does to new code's rows
 };
 
 inline std::unexpected<Error> refusal_at(Dialect dialect, const std::string& path, const Statement& statement,
                                          Refusal refusal) {
-  state_late_effects(dialect, {&statement, 1}, refusal.fixes);
+  if (!refusal.states_late_effects) state_late_effects(dialect, {&statement, 1}, refusal.fixes);
   const Diagnostic diagnostic{.file = path,
                               .place = statement.place,
                               .problem = std::move(refusal.problem),
@@ -44,8 +45,9 @@ inline Fix database_fix() {
 }
 inline std::vector<Fix> either_stage() {
   return {
-      stage_fix("if old code works after this statement, run the statement before the deployment", Stage::kPreDeploy),
-      stage_fix("if new code works before this statement, run the statement once old code has stopped",
+      stage_fix("if old code still works once this statement has run, run the statement before the deployment",
+                Stage::kPreDeploy),
+      stage_fix("if new code works while this statement has not run yet, run the statement once old code has stopped",
                 Stage::kPostDeploy)};
 }
 

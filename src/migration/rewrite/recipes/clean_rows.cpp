@@ -163,12 +163,12 @@ Replacement clean_early(const Context& context, const Action& action, const std:
         "cleans rows of " + describe(action.object) + " for a constraint that follows the deployment",
         question_about_unclean_rows(action),
         {stage_fix(kCleanLate, Stage::kPostDeploy),
-         stage_fix(
-             fmt::format("if new code needs clean rows, and old code tolerates {}, clean before the deployment {}",
-                         value.empty() ? "them" : "the new enum value " + as_sql_text(value),
-                         repeats ? "and again afterwards, which also changes what new code has written"
-                                 : "only (a later write of old code can stop the migration)"),
-             Stage::kPreDeploy)});
+         stage_fix(fmt::format("if new code needs the existing rows cleaned, and old code tolerates {}, clean before "
+                               "the deployment {}",
+                               value.empty() ? "the change" : "the new enum value " + as_sql_text(value),
+                               repeats ? "and again afterwards, which also changes what new code has written"
+                                       : "only (a later write of old code can stop the migration)"),
+                   Stage::kPreDeploy)});
   }
   Piece early = batches ? as_principal(*batches) : Piece{};
   early.stage = Stage::kPreDeploy;

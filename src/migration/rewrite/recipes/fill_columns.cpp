@@ -88,6 +88,13 @@ Pieces before_and_after(const Context& context, const Action& action, const std:
 // `repeats`: with --stage pre_deploy, the UPDATE would run again after the deployment.
 std::unexpected<Error> ask_about_fill(const Context& context, const std::string& fills, bool constant, bool repeatable,
                                       bool repeats) {
+  const auto ask = [&](std::string problem, std::string question, std::vector<Fix> fixes) {
+    return context.refuse({.reason = "SPLIT_STAGE_NEEDED",
+                           .problem = std::move(problem),
+                           .question = std::move(question),
+                           .fixes = std::move(fixes),
+                           .states_late_effects = true});
+  };
   if (constant) {
     std::vector fixes{
         stage_fix("if only the rows that exist before the deployment need the value, fill those rows now, and leave "
@@ -95,27 +102,28 @@ std::unexpected<Error> ask_about_fill(const Context& context, const std::string&
                   Stage::kPreDeploy)};
     if (repeatable)
       fixes.push_back(
-          stage_fix("if every row that is NULL afterwards needs the value, fill the NULLs once old code has stopped",
+          stage_fix("if every row that is NULL afterwards needs the value, fill the NULLs once old code has stopped, "
+                    "which also overwrites the NULLs that new code has written",
                     Stage::kPostDeploy));
-    return context.ask(fills + ", but during the deployment either release may insert a row without it",
-                       "Should the rows that are inserted during the deployment get this value too?", std::move(fixes));
+    return ask(fills + ", but during the deployment either release may insert a row without it",
+               "Should the rows that are inserted during the deployment get this value too?", std::move(fixes));
   }
   std::vector fixes{
-      edit_fix("if the value must stay current while old code writes, rewrite the UPDATE to read only the row's "
+      edit_fix("if the value must stay current, rewrite the UPDATE to read only the row's "
                "existing columns, so that a trigger can compute the value"),
       stage_fix(
-          std::string(
-              "if new code needs the values from the start, and they may miss later changes of their inputs, fill ") +
+          std::string("if new code needs the values at once, and they may miss later changes of their inputs, fill ") +
               (repeats ? "before the deployment, and fill NULLs again afterwards, which also overwrites the NULLs that "
                          "new code has written"
                        : "only once, before the deployment"),
           Stage::kPreDeploy)};
   if (repeatable)
-    fixes.push_back(stage_fix("if new code works with the unfilled column, fill its NULLs once old code has stopped",
-                              Stage::kPostDeploy));
-  return context.ask(fills + " with an UPDATE that split cannot keep current",
-                     "When does new code need the values, and may they miss what old code writes afterwards?",
-                     std::move(fixes));
+    fixes.push_back(
+        stage_fix("if new code works with the unfilled column, fill its NULLs once old code has stopped, which also "
+                  "overwrites the NULLs that new code has written",
+                  Stage::kPostDeploy));
+  return ask(fills + " with an UPDATE that split cannot keep current",
+             "Does new code need these values from its first request?", std::move(fixes));
 }
 
 // Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if

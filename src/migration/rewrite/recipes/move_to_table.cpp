@@ -43,7 +43,8 @@ Result<void> ask_about_childless_rows(const Context& context, const TableMove& m
       {edit_fix("if new code expects the row to exist, its UPDATE would change nothing and the write would be lost; "
                 "first make "
                 "new code read " +
-                move.child.name + " with a LEFT JOIN, and write with INSERT ... ON CONFLICT DO UPDATE"),
+                move.child.name +
+                " with a LEFT JOIN, and write with INSERT ... ON CONFLICT DO UPDATE; then give the other answer"),
        stage_fix("if new code reads a missing row as empty, and inserts the missing row on a write, let triggers copy "
                  "the values",
                  Stage::kPreDeploy)});

@@ -80,7 +80,9 @@ void state_late_effects(Dialect dialect, std::span<const Statement> statements, 
   const LateChanges changes(dialect, statements);
   for (Fix& fix : fixes) {
     if (!gives_late_stage(fix)) continue;
-    fix.words = with_late_effect(std::move(fix.words), changes.effects());
+    const std::string_view ending = fix.words.ends_with(kAddToFile) ? kAddToFile : "";
+    fix.words.resize(fix.words.size() - ending.size());
+    fix.words = with_late_effect(std::move(fix.words), changes.effects()).append(ending);
     if (fix.kind == Fix::Kind::kMarker && changes.has_update_of_every_row())
       fix.code.append("\n-- syzygy:ignore-file ").append(kLateUpdate.id).append(" because ").append(kReasonPlaceholder);
   }

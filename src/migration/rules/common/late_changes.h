@@ -14,6 +14,9 @@
 
 namespace syzygy::migration {
 
+// The last words of a fix that is a stage marker.
+inline constexpr std::string_view kAddToFile = "; add to the file";
+
 inline constexpr std::string_view kLateUpdateEffect =
     "the UPDATE also overwrites what new code has written, including its NULLs";
 inline constexpr std::string_view kLateDeleteEffect =

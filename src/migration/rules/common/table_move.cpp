@@ -259,7 +259,9 @@ std::optional<std::expected<TableMove, Fix>> table_move_at(std::span<const State
 }
 
 Fix move_over_releases(const std::string& place) {
-  return {Fix::Kind::kCommand, "a move into " + place + " takes several releases", "syzygy explain copy-loses-writes"};
+  return {Fix::Kind::kCommand,
+          "move the values yourself, because a move into " + place + " takes several releases; the steps are in",
+          "syzygy explain copy-loses-writes"};
 }
 
 }  // namespace syzygy::migration

@@ -18,10 +18,11 @@ namespace syzygy::migration::drop_rule {
 namespace {
 
 constexpr std::size_t kLeftBehindNamedMax = 15;
-constexpr const char* kCopyBothWays = "copy every row, and let triggers copy in both directions until the drop";
+constexpr const char* kCopyBothWays =
+    "copy every row, and let your own triggers copy in both directions until the drop";
 // Without the row locks, the copy can bring back a value that is removed while it runs.
 constexpr const char* kCopyLockedRows =
-    "let triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
+    "let your own triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
 constexpr const char* kCopyBack = "give the expression with which a trigger computes the old column from the new one";
 constexpr const char* kAlterInstead = "keep the table, and make the change with ALTER TABLE";
 
@@ -62,7 +63,7 @@ class Wording {
       case Doubt::Kind::kPartlyCopied:
         question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
         question.question = "May the values of " + removed() + " be lost in the rows that are not copied?";
-        question.instead = edit_fix("copy every row: the condition may name only the copy's inputs and its target");
+        question.instead = edit_fix("copy every row: remove each LIMIT, and each condition on other columns");
         question.is_specific = true;
         return;
       case Doubt::Kind::kCopiedEarlier:
@@ -70,7 +71,10 @@ class Wording {
         question.problem = act() + ". " + there() + " copied it to " + other() +
                            " before an earlier deployment, and missed what old code wrote afterwards";
         question.question = "Does " + other() + " now have every value that was written to " + removed() + "?";
-        question.instead = edit_fix("correct the rows that differ, and drop the source in a later release");
+        question.instead = edit_fix(
+            "find the rows in which the copy differs from its source, store whichever value was written last in the "
+            "copy, and drop the "
+            "source in a later release");
         return;
       case Doubt::Kind::kCopyEnded:
         return write_ended_copy(question);
@@ -92,7 +96,8 @@ class Wording {
       case Doubt::Kind::kUnknownObject:
         question.problem = "may drop tables or columns that it does not name";
         question.question = "May the values of every table and column that this statement drops be lost?";
-        question.instead = edit_fix("drop each table or column by name, so that check can follow its values");
+        question.instead =
+            edit_fix("replace the dynamic SQL with statements that name only the tables and columns that should go");
         return;
     }
   }
@@ -121,7 +126,7 @@ class Wording {
                        "written only to the source since then is lost";
     question.question = "Since that release, has all code written " + other() + " whenever it wrote " + removed() + "?";
     question.instead = edit_fix(
-        "first deploy code that writes both places, then correct the rows that differ, and drop the source in a later "
+        "first deploy code that writes both places, then correct the outdated copies, and drop the source in a later "
         "release");
   }
 
@@ -140,7 +145,7 @@ class Wording {
       left[kLeftBehindNamedMax] = "and " + std::to_string(left.size() - kLeftBehindNamedMax) + " more";
       left.resize(kLeftBehindNamedMax + 1);
     }
-    return left.empty() ? "" : ". These stay behind unless the release recreates them: " + join_text(left, ", ");
+    return left.empty() ? "" : ". These are lost too, unless the release recreates them: " + join_text(left, ", ");
   }
 
   void write_handover(DropQuestion& question) const {
@@ -155,8 +160,7 @@ class Wording {
     } else {
       question.answer = &kCopyLosesWrites;
       question.problem += ". " + there() + " copies the rows, but a write during or after that copy can be lost";
-      question.question = "Does nothing write " + table +
-                          " from the copy until the name has passed, and does the new " + heir +
+      question.question = "Is " + table + " free of writes from the copy until the rename, and does the new " + heir +
                           " have everything that the code needs?";
     }
     question.problem += left_behind(handover);
@@ -177,24 +181,22 @@ class Wording {
     const char* removal = drop_.kind == Removal::Kind::kDrop     ? "drop"
                           : drop_.kind == Removal::Kind::kDelete ? "deletion"
                                                                  : "change";
-    std::string words =
-        "if " + trace_.described(backup) + " is only a backup that no code uses, run its creation, the copy and the " +
-        removal +
-        " in one transaction after the deployment, where they also cover the rows that new code has written. ";
+    std::string words = "if " + trace_.described(backup) +
+                        " is only a backup that no code uses, give its creation, the copy and the " + removal +
+                        " a migration of their own, which also covers what new code has written";
     std::string code = "-- syzygy:stage post_deploy";
     if (doubt_.archive_needs_lock) {
-      words += "Reads and writes of " + trace_.described(source) + " wait meanwhile. ";
+      words += ", and blocks queries";
       code += "\nLOCK TABLE " + sql_name(holder(source).name) + " IN ACCESS EXCLUSIVE MODE;";
     }
-    return edit_fix(words + "Give them a migration of their own that begins with", code);
+    return edit_fix(words + "; begin with", code);
   }
 
   void write_copy(DropQuestion& question) const {
     question.answer = &kCopyLosesWrites;
     question.problem = act() + ", which " + there() + " reads to write " + other() +
                        ". No triggers keep both current, so a write during the rollout can be lost";
-    question.question =
-        "Is it certain that no code writes " + removed() + " or " + other() + " until this release has finished?";
+    question.question = "May writes to " + removed() + " or its copy be lost during the rollout?";
     const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
     question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);
     question.archive = way_to_archive();
@@ -208,7 +210,7 @@ class Wording {
     const Holder& target = holder(copy.target);
     if (drop_.action.is<op::DropColumn>() && copy.kind == RowWrite::Kind::kUpdate && !copy.by_trigger &&
         !trace_.is_new(copy.target))
-      question.instead = move_over_releases("a JSON key or an existing column");
+      question.instead = move_over_releases("an existing column");
     const bool fills_new_column = dialect_ == Dialect::kPostgres && copy.kind == RowWrite::Kind::kUpdate &&
                                   target.table == holder(drop_.holder).table && trace_.is_new(copy.target);
     const auto is_of_row = [&](HolderId id) {
@@ -233,9 +235,9 @@ class Wording {
 
   void write_one_way_copy(DropQuestion& question) const {
     question.answer = &kOneWayCopy;
-    question.problem =
-        act() + ", from which a trigger computes " + other() +
-        ". Nothing copies back, so old code reads outdated values, and a write that sets one again is lost";
+    question.problem = act() + ", from which a trigger computes " + other() +
+                       ". Nothing copies back, so old code reads outdated values, and old code's write of such an "
+                       "outdated value is lost";
     question.question = question_about(kOneWayCopy.ruling, removed());
     const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
     const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");

@@ -8,11 +8,12 @@ void check_add_not_null_column(const Action& action, const Subject&, Report& rep
   const auto* const column = action.as<op::AddColumn>();
   if (column == nullptr || !column->not_null || column->fills_itself) return;
   const std::string table = sql_name(action.object);
-  report.add("adds " + part_of(action) +
-                 ", NOT NULL without a default: this fails on a non-empty table and breaks old code's inserts",
-             "pre_deploy:  ALTER TABLE " + table + " ADD COLUMN " + sql_name(action.part) + " " + column->type +
-                 " NOT NULL DEFAULT ...;\npost_deploy: ALTER TABLE " + table + " ALTER COLUMN " +
-                 sql_name(action.part) + " DROP DEFAULT;");
+  report.add({.message = "adds " + part_of(action) +
+                         ", NOT NULL without a default: this fails on a non-empty table and breaks old code's inserts",
+              .safe = "pre_deploy:  ALTER TABLE " + table + " ADD COLUMN " + sql_name(action.part) + " " +
+                      column->type + " NOT NULL DEFAULT ...;\npost_deploy: ALTER TABLE " + table + " ALTER COLUMN " +
+                      sql_name(action.part) + " DROP DEFAULT;",
+              .fails_on_any_row = true});
 }
 
 }  // namespace
@@ -24,7 +25,7 @@ const Rule kAddNotNullColumn{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.split_flags = "", .fails_on_any_row = true},
+    .ruling = {.split_flags = ""},
     .sqlite = true,
     .triggers = "ADD COLUMN ... NOT NULL without a DEFAULT, identity or generated value, on a table in use.",
     .why =

@@ -10,7 +10,7 @@
 
 namespace syzygy::migration {
 
-inline constexpr std::string_view kNarrowCleanup = "select only the table's own rows in which the column IS NULL";
+inline constexpr std::string_view kNarrowCleanup = "limit the statement to the rows WHERE the column IS NULL";
 
 // "may also change rows of table users in which ...", or empty. `change` is an action of migration[index], whose text
 // is `statement`.

@@ -23,7 +23,7 @@ const Rule kDomainConstraint{
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does every value that old code writes to a column of {object} satisfy the new constraint?",
-               .instead = kMoveLater,
+               .instead = kCleanAndMoveLater,
                .only_before_deployment = true,
                .if_no = kIfOldCodeViolates,
                .if_yes = kIfOldCodeObeys},

@@ -51,7 +51,10 @@ const Rule kDropNotNullColumn{
     .group = HazardGroup::kBreaksNewCode,
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.split_flags = ""},
+    .ruling = {.split_flags = "",
+               .if_no = "if the column may be NOT NULL without a default",
+               .if_yes = "if no running code is affected, because inserts may omit the column or new code inserts "
+                         "nothing, drop the column in one step"},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers = "DROP COLUMN after the deployment of a column that is NOT NULL and has no default.",

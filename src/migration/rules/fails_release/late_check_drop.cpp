@@ -42,7 +42,8 @@ const Rule kLateCheckDrop{
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does every row that new code writes to {object} satisfy the old CHECK constraint?",
-               .instead = "first replace the constraint with a CHECK that accepts the values of both releases",
+               .instead = "use an earlier pre_deploy migration to drop the constraint, or to replace the constraint "
+                          "with a CHECK that accepts the values of both releases",
                .needs_own_answer = true,
                .if_no = "if new code writes values that the old constraint rejects",
                .if_yes =

@@ -41,7 +41,7 @@ const Rule kLateSwap{
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Is every value that new code writes to the old column of {object} copied correctly to the "
                            "column that takes its name?",
-               .instead = "let the new column keep its own name",
+               .instead = "let the new column keep its own name, and use that name in new code",
                .if_no = "if new code's values could be lost or converted twice",
                .if_yes = "if a trigger copies new code's values correctly, or new code writes none, swap the columns "
                          "after the deployment"},
@@ -52,7 +52,7 @@ const Rule kLateSwap{
     .why =
         "New code uses the old column until then. The old type may reject or round its values, a trigger converts "
         "them a second time, and without a trigger they are lost.",
-    .safe = "Let the new column keep its own name, and use that name in new code.",
+    .safe = "Let the new column keep its own name, and use that name in new code, and use that name in new code.",
     .fires = {{.sql = R"sql(ALTER TABLE orders DROP COLUMN quantity;
 ALTER TABLE orders RENAME COLUMN weight TO quantity)sql",
                .seen = "SELECT count(quantity) = 0 FROM orders"}},

@@ -28,7 +28,7 @@ const Rule kNewCheck{
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does every row that old code writes to {object} satisfy the new constraint?",
-               .instead = kMoveLater,
+               .instead = kCleanAndMoveLater,
                .if_no = kIfOldCodeViolates,
                .if_yes = kIfOldCodeObeys},
     .when = When::kBeforeDeployment,

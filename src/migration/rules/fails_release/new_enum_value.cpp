@@ -47,7 +47,8 @@ const Rule kNewEnumValue{
     .severity = Severity::kOff,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Is it certain that no code writes the new value of {object} while old code can still run?",
-               .instead = "move that code to a later release, so that old code never reads the value",
+               .instead = "move that code to a later release, so that old code never reads the value, and then add the "
+                          "ignore comment",
                .setting = AnsweringSetting::kSeverity,
                .only_check_stops = true,
                .if_no = "if new code writes the value",

@@ -27,7 +27,7 @@ const Rule kNewUnique{
     .severity = Severity::kError,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Is it certain that old code writes no duplicates of the new key to {object}?",
-               .instead = kMoveLater,
+               .instead = kCleanAndMoveLater,
                .needs_own_answer = true,
                .if_no = "if old code may write duplicates",
                .if_yes = "if old code never writes duplicates, enforce the key while old code still runs"},

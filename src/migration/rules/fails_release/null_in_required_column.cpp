@@ -25,7 +25,8 @@ const Rule kNullInRequiredColumn{
     .ruling =
         {.question =
              "Will every row have a value in {column} when new code starts, including the rows that old code writes?",
-         .instead = "first ship a release that always writes a value and fills the existing rows",
+         .instead = "first ship a release that always writes a value and fills the existing rows, and keep the field "
+                    "optional until then",
          .setting = AnsweringSetting::kSeverity,
          .only_check_stops = true,
          .changes_model = true,

@@ -47,8 +47,8 @@ const Rule kPreparedResultType{
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Can the application recover when its prepared statements on {object} fail with \"cached "
                            "plan must not change result type\"?",
-               .instead = "add a column under a new name, copy the values with an UPDATE, and drop the old column; "
-                          "give a function a new name likewise",
+               .instead = "add the changed column or function under a new name, copy any values with an UPDATE, and "
+                          "drop the old one",
                .setting = AnsweringSetting::kSeverity,
                .only_check_stops = true,
                .changes_model = true,

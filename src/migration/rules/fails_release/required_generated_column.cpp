@@ -19,7 +19,8 @@ const Rule kRequiredGeneratedColumn{
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does the expression of {column} have a value in every row that old code writes?",
-               .instead = "add the column without NOT NULL, and set NOT NULL in a post_deploy migration",
+               .instead = "add the column without NOT NULL, and set NOT NULL in a post_deploy migration, after "
+                          "correcting those rows",
                .if_no = "if the expression can be NULL in old code's rows",
                .if_yes = "if the expression is never NULL, enforce NOT NULL while old code still runs"},
     .when = When::kBeforeDeployment,

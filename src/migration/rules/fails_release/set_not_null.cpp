@@ -6,13 +6,20 @@ namespace {
 
 void check_set_not_null(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::SetNotNull>() || action.object.kind != ObjectKind::kTable) return;
-  if (subject.done.find<op::AddColumn>(action.object, action.part) != nullptr) {
+  const Action* added = subject.done.find<op::AddColumn>(action.object, action.part);
+  if (added != nullptr) {
     const KnownColumn* column = subject.schema.column(action.object, action.part);
     if (column != nullptr && column->has_default) return;  // the default fills what old code omits
   }
-  report.add("sets NOT NULL on " + part_of(action) + ", which old code may still leave NULL",
-             "post_deploy: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
-                 " SET NOT NULL;");
+  const auto may_fill = [](const Action& one, const Statement&) {
+    return !one.is<op::AddColumn, op::SetNotNull, op::CreateIndex, op::AddConstraint, op::Set>();
+  };
+  const bool is_unfilled = added != nullptr && !added->if_exists && !added->get<op::AddColumn>().fills_itself &&
+                           !subject.any_nearby(may_fill);
+  report.add({.message = "sets NOT NULL on " + part_of(action) + ", which old code may still leave NULL",
+              .safe = "post_deploy: ALTER TABLE " + sql_name(action.object) + " ALTER COLUMN " + sql_name(action.part) +
+                      " SET NOT NULL;",
+              .fails_on_any_row = is_unfilled});
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/rules/linter/step_origins.h"
+#include "migration/rules/repeatables/repeatables.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/search_path.h"
@@ -317,7 +318,7 @@ class File {
     auto ignore = read_ignore(comment);
     if (!ignore) return;
     for (const std::string& name : ignore->unknown) {
-      if (name == kLossyReverse) continue;
+      if (name == kLossyReverse || name == repeatables::kIgnoreName) continue;
       tell(kBadIgnore, *ignore, "ignores \"" + ascii_excerpt(name) + "\", which is not a known rule");
     }
     if (ignore->because.empty()) {
@@ -534,6 +535,7 @@ class File {
     }
     Finding finding = make(rule, entry.message, entry.safe);
     finding.assumed = entry.assumed;
+    finding.fails_on_any_row = entry.fails_on_any_row;
     finding.holds_after = std::move(entry.holds_after);
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);

@@ -67,6 +67,7 @@ struct Finding {
   std::string other_fingerprint;                             // that a baseline may have for it instead; usually empty
   std::optional<std::string> ignored_because;                // suppressed in the file, with this reason
   bool assumed = false;                                      // see Report::Entry
+  bool fails_on_any_row = false;                             // likewise
   std::function<bool(const Schema&)> holds_after;            // likewise
   std::function<std::string(const LaterDrops&)> completion;  // likewise
   ObjectName about;                                          // likewise

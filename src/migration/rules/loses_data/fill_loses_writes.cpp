@@ -15,7 +15,7 @@ const Rule kFillLosesWrites{
     .group = HazardGroup::kLosesData,
     .severity = Severity::kWarning,
     .consequence = Consequence::kLosesData,
-    .ruling = {.question = "May the values that old code writes to {object} after the copy be lost?",
+    .ruling = {.question = "May old code's later writes to {object} be lost?",
                .if_no = kToKeepWrites,
                .if_yes = kIfWritesMayBeLost},
     .also_ignored_as = {&kStaleFill},

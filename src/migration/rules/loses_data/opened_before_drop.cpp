@@ -82,8 +82,9 @@ const Rule kOpenedBeforeDrop{
     .ruling =
         {.question =
              "May roles read and change rows of {object} that are hidden from them today, until the table is dropped?",
-         .instead = "move the statement to the migration that drops the table; if the statement is there already, "
-                    "delete the steps file and split the migration again",
+         .instead = "put this statement directly above the DROP TABLE, delete any .steps file beside the migration "
+                    "that drops, and "
+                    "run syzygy split, so that both statements run together",
          .if_no = "to keep the rows protected",
          .if_yes = "if the rows need no protection, leave them exposed until the drop"},
     .tables = Tables::kAny,

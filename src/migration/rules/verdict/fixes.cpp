@@ -20,7 +20,7 @@ Fix fix_for_tool_step() {
 }
 
 Fix marker_fix(std::string_view answer, Stage stage) {
-  return {Fix::Kind::kMarker, std::string(answer) + "; add to the file",
+  return {Fix::Kind::kMarker, std::string(answer).append(kAddToFile),
           "-- syzygy:stage " + std::string(to_string(stage))};
 }
 
@@ -80,8 +80,8 @@ Fix file_stage_fix(Stage stage, bool has_questions) {
   const bool is_early = stage == Stage::kPreDeploy;
   const std::string condition =
       has_questions ? "if you can answer yes to each question below for " + std::string(to_string(stage))
-      : is_early    ? "if old code works after this migration"
-                    : "if new code works before this migration";
+      : is_early    ? "if old code still works once this migration has run"
+                    : "if new code works while this migration has not run yet";
   return marker_fix(condition + ", run the whole file " + (is_early ? "before" : "after") + " the deployment", stage);
 }
 
@@ -109,13 +109,12 @@ Fix explain_fix(const Objection& objection) {
 }
 
 std::optional<Fix> way_to_overrule(const Objection& objection) {
-  const Ruling& ruling = find_rule(objection.rule)->ruling;
-  if (ruling.fails_on_any_row) return std::nullopt;
+  if (objection.fails_on_any_row) return std::nullopt;
   if (objection.consequence == Consequence::kBlocksTable)
     return ignore_fix(objection, "if the lock is acceptable, let the application's queries wait");
   if (objection.consequence == Consequence::kCannotRun)
     return ignore_fix(objection, "if you have seen your database accept this migration, run the statement as written");
-  return ignore_fix(objection, ruling.if_yes);
+  return ignore_fix(objection, find_rule(objection.rule)->ruling.if_yes);
 }
 
 void add_fixes(Objection& objection, const Migration& migration, const VerdictOptions& options, bool offers_marker) {
@@ -175,13 +174,15 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
         is_tool_step ? fix_for_tool_step()
                      : edit_fix("neither stage suits the whole file, so divide the file into several migrations"));
   } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
-    markers.fixes.push_back({Fix::Kind::kSetting, "to answer for all such statements in the project, set " + setting +
-                                                      " to a stage, with the effects above"});
+    markers.fixes.push_back(
+        {Fix::Kind::kSetting, "to give all such statements in the project one of these answers, set " + setting +
+                                  " to a stage in syzygy.toml"});
   }
   const bool is_mixed = unknown.metadata.contains("pre_deploy") || unknown.metadata.contains("post_deploy");
   if (is_tool_step || migration.repeatable || (!is_mixed && markers.notes.empty())) {
     objection.fixes = markers.fixes;
     objection.notes = markers.notes;
+    if (markers.fixes.size() > 1) objection.question = "Should this migration run before or after the deployment?";
   } else {
     objection.fixes = {fix_by_split(objection, options)};
     for (const auto& [stage, objections] : outcomes) {

@@ -118,6 +118,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.place = finding.place;
   objection.source = source_of(finding.origin, *judged.migration, options.dialect);
   objection.problem = finding.message;
+  objection.fails_on_any_row = finding.fails_on_any_row;
   if (is_question(finding) && rule.consequence != Consequence::kCannotRun)
     objection.question = finding.question.empty() ? std::string(kIsUnaffected) : finding.question;
   // The recipes that have an alternative need PostgreSQL. What split has written, it cannot improve.

@@ -68,6 +68,7 @@ struct Objection {
   MarkerAdvice markers;             // of an unknown stage, for when `split` cannot help
   Stage stage = Stage::kPreDeploy;  // of the migration, if it has one
   bool split_has_recipe = false;
+  bool fails_on_any_row = false;  // see Report::Entry
   // The author chose the migration's stage. That answers most questions, but neither a break nor a loss of data.
   bool staged_by_author = false;
   bool answered_by_stage = false;  // such a stage would answer it
