@@ -276,10 +276,9 @@ TEST_F(ReleaseState, ARollbackAndACrashHaveOneHeadlineAndOneNextStep) {
   start("eu", "v1");
   stop("eu", "v2");
   const Cause found = cause();
-  EXPECT_THAT(
-      found.sentences,
-      ElementsAre("The release gate holds 0002.", "eu rolled back from v2 to v1.", "1 instance of v1 in eu is running.",
-                  StartsWith("1 instance of v1 in us stopped reporting"), StartsWith("With --expire-after")));
+  EXPECT_THAT(found.sentences, ElementsAre("The release gate holds 0002.", "eu rolled back from v2 to v1.",
+                                           "1 instance of v1 in eu is running.",
+                                           StartsWith("1 instance of v1 in us stopped reporting")));
   ASSERT_EQ(std::ranges::count(found.next, true, &NextCommand::recommended), 1);
   EXPECT_THAT(std::ranges::find(found.next, true, &NextCommand::recommended)->command, HasSubstr("confirm-gone us"));
 }

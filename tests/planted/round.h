@@ -177,6 +177,7 @@ namespace syzygy::round {
   X(service_ends_suspension, "voting", "another service counts as the newer release") \
   X(silent_release_runs, "voting", "a silent instance of the newer release prevents a suspension") \
   X(silent_release_accompanies, "voting", "an old release is not alone beside a silent instance of the newer one") \
+  X(one_step_accompanies, "voting", "a release with only some of a vote's steps counts as the newer one") \
   X(canary_ends_suspension, "voting", "an instance of the newer release ends the suspension of a deployer's vote") \
   X(schedule_casts, "voting", "a vote without --deployed adds steps to a deployer's ballot") \
   X(schedule_counts, "voting", "a deployer's member counts for steps that its ballot lacks") \

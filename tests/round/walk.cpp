@@ -262,6 +262,7 @@ class Walk {
     r.annex.deployments.clear();
     r.annex.terms.clear();
     r.annex.decided.clear();
+    r.annex.store_lost_at = Instant{};
     for (auto& [party, runs] : r.annex.past_runs) {
       for (PastRun& run : runs) run.since = run.ended = Instant{};
     }

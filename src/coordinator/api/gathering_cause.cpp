@@ -41,9 +41,8 @@ class Gathering {
     const std::set<PartyName> suspended = suspended_parties();
     for (const PartyName& party : out_.here) {
       const round::Member* member = round::counting_member(r_, party);
-      if (member != nullptr && !member->absent) continue;
-      has_votes_ = true;
-      if (!suspended.contains(party)) ++votes;
+      if (member == nullptr || member->absent) has_votes_ = true;
+      if ((member == nullptr || member->vote_until != Instant{}) && !suspended.contains(party)) ++votes;
     }
     if (votes > 0) out_.counts.push_back(std::to_string(votes) + " voted");
     if (!suspended.empty()) out_.counts.push_back(std::to_string(suspended.size()) + " suspended");
@@ -200,6 +199,7 @@ class Gathering {
       out_.add(expires ? "Silent instances expire without any action."
                        : "With --expire-after, silent instances count as stopped, even one that is only cut off "
                          "from the daemon and still needs the old schema.");
+      if (!expires) out_.sentences.pop_back();  // a screen has this beside the command
     }
     if ((!silent.empty() && !expires) || !gate.blind.empty() || !gate.rejected.empty() || gate.unconfirmed) {
       out_.attention = Attention::kNeedsSomebody;
@@ -222,7 +222,9 @@ class Gathering {
             "After checking that the silent instances in " + party.value + " have stopped");
     }
     if (!silent.empty() && round::expiry_of(record_).count() == 0) {
-      offer({"gate", "--expire-after", "1h"}, "If crashes are routine, and no network partition lasts that long");
+      offer({"gate", "--expire-after", "1h"},
+            "If crashes are routine, and no network partition lasts that long (an instance that is only cut off "
+            "expires too)");
     }
     for (const PartyName& party : first_few(gate.blind)) {
       offer({"exempt", party.value, "--for", "24h"}, "After checking that no old code is running in " + party.value);

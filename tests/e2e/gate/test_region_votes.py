@@ -230,7 +230,7 @@ class FailedRollouts(TwoRegions):
         wait_until("the wrong image runs", lambda: "serving" in wrong.output())
         self.status("An image with different migrations is running under the name v2 in eu")
         self.deploy("us", "v2")
-        self.status("1 instance of v2 in eu is running; the name v2 has been used for images with different migrations")
+        self.status("1 instance of v2 in eu is running.\n  - The name v2 has been used for images with different migrations")
         self.stop(wrong)
         self.post_deploy("us", "v2", "applied")
         self.status("syzygy dropped")
