@@ -206,7 +206,7 @@ class Oracle {
 
   static Migration migration(const Step& step);
   static bool before_deploy(const Join& join);
-  static void keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who);
+  void keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who) const;
   static bool reverts(const Plan& plan);
   static bool borrows(const Plan& plan);
   bool has(const Contents& contents, const Migration& wanted) const;

@@ -105,8 +105,13 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
   const bool lifted = overridden && start <= opened_->given;
   if (hold.count() > 0 && start + hold > now_ && !lifted) found.hold_ends = start + hold;
   // A revert's pause "holds neither a revert nor a round whose quorum is complete without votes".
-  std::size_t without_vote = 0;
-  for (const Seat* seat : backers_on_roster(game, 0)) without_vote += seat->vote_until == Instant{} ? 1 : 0;
+  const auto never_voted = [&](const Seat* seat) {
+    const auto vote = votes_.find(seat->party);
+    const auto lacks_it = [&](const auto& list) { return std::ranges::count(list, seat->who) == 0; };
+    return seat->vote_until == Instant{} &&
+           (vote == votes_.end() || (lacks_it(vote->second.casters) && lacks_it(vote->second.replaced)));
+  };
+  const auto without_vote = static_cast<std::size_t>(std::ranges::count_if(backers_on_roster(game, 0), never_voted));
   const bool needs_votes = gathers && !reverts(game.plan) && without_vote < game.effective.parties;
   found.lasting = found.lasting || (paused_ && (needs_votes || !paused_by_revert_));
   return found;

@@ -298,10 +298,20 @@ Instant Oracle::backed_since(const LastVote& vote, const Migration& one) {
   return vote.since.contains(one) ? vote.since.at(one) : vote.voter.came;
 }
 
-void Oracle::keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who) {
+// "The ballot forgets waiting processes last."
+void Oracle::keep_newest(std::vector<IncarnationId>& list, const IncarnationId& who) const {
   std::erase(list, who);
+  if (list.size() == 16) {
+    std::vector<IncarnationId> gone = list;
+    for (const Game& game : games_) {
+      if (game.state != State::kGathering) continue;
+      for (const Seat& seat : game.seats) {
+        if (seat.standing != Standing::kLeft && !seat.absent) std::erase(gone, seat.who);
+      }
+    }
+    list.erase(gone.empty() ? list.begin() : std::ranges::find(list, gone.front()));
+  }
   list.push_back(who);
-  if (list.size() > 16) list.erase(list.begin());
 }
 
 // "The processes that cast the old one leave their gathering rounds."

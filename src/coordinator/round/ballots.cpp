@@ -13,10 +13,22 @@ namespace {
 constexpr std::size_t kIncarnationsMax = 16;  // in each of a ballot's two lists
 constexpr Duration kEndedBallotKept = std::chrono::days{30};
 
-void append(std::vector<IncarnationId>& list, const IncarnationId& incarnation) {
+bool may_still_wait(const Record& record, const IncarnationId& incarnation) {
+  return std::ranges::any_of(record.rounds, [&](const Round& round) {
+    return round.state == State::kGathering && std::ranges::any_of(round.members, [&](const Member& member) {
+             return member.incarnation == incarnation && member.standing != Standing::kLeft && !member.absent;
+           });
+  });
+}
+
+// A full list drops a waiting process last, because only the list shows that this process came to vote.
+void append(const Record& record, std::vector<IncarnationId>& list, const IncarnationId& incarnation) {
   std::erase(list, incarnation);
+  if (list.size() >= kIncarnationsMax) {
+    const auto gone = std::ranges::find_if(list, [&](const auto& one) { return !may_still_wait(record, one); });
+    list.erase(gone != list.end() ? gone : list.begin());
+  }
   list.push_back(incarnation);
-  if (list.size() > kIncarnationsMax) list.erase(list.begin());
 }
 
 // The processes of a replaced vote must not keep counting for it.
@@ -83,7 +95,7 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked,
     const bool same =
         before.voter.release == ballot.voter.release && before.steps == ballot.steps && before.asked == asked;
     for (const IncarnationId& caster : before.casters) {
-      if (caster != ballot.voter.incarnation) append(same ? ballot.casters : ballot.replaced, caster);
+      if (caster != ballot.voter.incarnation) append(draft.record, same ? ballot.casters : ballot.replaced, caster);
     }
     changed = !same || !before.is_current(draft.now);
   } else if (record.ballots.size() >= draft.settings.parties_max) {
@@ -91,7 +103,7 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked,
         std::ranges::min_element(record.ballots, {}, [](const auto& entry) { return entry.second.voter.order; }));
   }
   std::erase(ballot.replaced, ballot.voter.incarnation);
-  append(ballot.casters, ballot.voter.incarnation);
+  append(draft.record, ballot.casters, ballot.voter.incarnation);
   dismiss(draft, ballot, "the party voted again");
   const PartyName party = ballot.voter.party;
   record.ballots[party] = std::move(ballot);
@@ -101,7 +113,7 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked,
 
 void revoke_ballot(Draft& draft, Ballot& ballot, const std::string& why) {
   end_ballot(ballot, draft.now);
-  for (const IncarnationId& caster : std::exchange(ballot.casters, {})) append(ballot.replaced, caster);
+  for (const IncarnationId& caster : std::exchange(ballot.casters, {})) append(draft.record, ballot.replaced, caster);
   dismiss(draft, ballot, why);
   for (Round& round : draft.record.rounds) {
     for (Member& member : round.members) {
@@ -184,7 +196,7 @@ bool amend_ballot(Draft& draft, const Member& voter, const StepSet& shipped, con
   Ballot& ballot = found->second;
   std::erase(ballot.casters, voter.incarnation);  // or it would be dismissed with the others
   const bool narrowed = narrow_ballot(draft, voter.party, voter.release, shipped);
-  append(ballot.casters, voter.incarnation);
+  append(draft.record, ballot.casters, voter.incarnation);
   ballot.voter.hold = voter.hold;
   ballot.voter.unattended = voter.unattended;
   set_vote_expiry(draft.record, ballot, voter.vote_until);

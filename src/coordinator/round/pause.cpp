@@ -10,9 +10,17 @@
 namespace syzygy::round {
 namespace {
 
+// A waiting process loses its own vote when its party votes again, but the ballot still lists it.
+bool came_to_vote(const Record& record, const Member& member) {
+  if (member.vote_until != Instant{}) return true;
+  const auto ballot = record.ballots.find(member.party);
+  return ballot != record.ballots.end() && (std::ranges::count(ballot->second.casters, member.incarnation) > 0 ||
+                                            std::ranges::count(ballot->second.replaced, member.incarnation) > 0);
+}
+
 // Whether the processes that wait without voting complete the quorum by themselves.
 bool has_plain_quorum(const Record& record, const Round& round) {
-  const auto is_plain = [](const Support::Backer& backer) { return backer.member->vote_until == Instant{}; };
+  const auto is_plain = [&](const Support::Backer& backer) { return !came_to_vote(record, *backer.member); };
   return std::cmp_greater_equal(std::ranges::count_if(Support(record, round).of(0), is_plain), round.effective.parties);
 }
 
