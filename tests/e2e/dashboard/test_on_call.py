@@ -190,7 +190,7 @@ class OnCall(DashboardCase):
             self.api.attend("gated", "eu-west", release)
         self.api.vote("gated", "eu-west", "v42", ["0002"], 2)
         self.show("gated")
-        show.wait_text('.party[data-party="eu-west"]', "voted")
+        show.wait_text('.party[data-party="eu-west"]', "vote suspended")
         vote = {"request": new_request(), "party": "dba", "reason": "reviewed"}
         self.api.post("/v1/targets/gated/vote", {**vote, "planHash": self.state("gated")["rounds"][0]["planHash"][:12]})
         show.wait_text('.party[data-party="dba"]', "reviewed")
