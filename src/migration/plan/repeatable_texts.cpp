@@ -188,16 +188,24 @@ class TextDecider {
     return source;
   }
 
-  // Another region's deployment of the applied text, if this region has never had that text, and the release has no
-  // applied migration that is newer than the region's last deployment.
+  // The deployment of the applied text, if this region has never had that text or has rolled back from it, and the
+  // release has no applied migration that is newer than the region's last deployment.
   [[nodiscard]] const TextDeployment* region_ahead(const File& file) const {
     const auto is_here = [&](const TextDeployment& one) { return one.region == request_.region; };
     const TextDeployment* here = last_deployment(is_here);
     if (here == nullptr) return nullptr;
     const auto had_it = [&](const TextDeployment& one) { return is_here(one) && has_current(one, file); };
     const auto is_newer = [&](std::size_t at) { return at >= here->position && !history_.rows[at].post_deploy; };
-    if (last_deployment(had_it) != nullptr || std::ranges::any_of(versioned_.shipped, is_newer)) return nullptr;
-    return source_of_current(file);
+    const bool is_behind = last_deployment(had_it) == nullptr || may_patch_rollback(*here, file);
+    return is_behind && std::ranges::none_of(versioned_.shipped, is_newer) ? source_of_current(file) : nullptr;
+  }
+
+  // Whether the deployment skipped the file, and no versioned migration shows this release to be ahead of it.
+  [[nodiscard]] bool may_patch_rollback(const TextDeployment& last, const File& file) const {
+    if (!last.lacks.empty() && find_migration(directory_, last.lacks) != nullptr) return false;
+    return std::ranges::any_of(last.texts, [&](const auto& text) {
+      return text.second == TextUse::kSkipped && positions_.contested(text.first) == &file;
+    });
   }
 
   [[nodiscard]] bool is_superseded(const StepId& text) const {

@@ -26,7 +26,7 @@ std::string repeatable_reason(const migration::TextDecision& decision) {
     case kOtherSuperseded:
       return "this release has a superseded text of " + subject;
     case kRegionBehind:
-      return "region " + subject + " has deployed a text that this region has never had";
+      return "this region's last release lacks the database's text, which was deployed in region " + subject;
   }
   return "";
 }

@@ -32,6 +32,7 @@ class Project:
     def __init__(self, site: Site) -> None:
         self.shop = Shop(site)
         self.releases: list[Release] = []
+        self.deployed: dict[str, Release] = {}  # by region
         self.log: list[str] = []
 
     def release(self, base: Release | None = None, versions: tuple[int, ...] = (), **texts: int) -> Release:
@@ -66,6 +67,7 @@ class Project:
             ended = self.run(release, run if answer == "run" else skip, region, None)
             questions += 1
         self.require(ended.code == 0, f"exit {ended.code}")
+        self.deployed[region] = release
         return questions
 
     def finish(self, release: Release) -> None:
@@ -141,6 +143,18 @@ class Scenarios(CliTest):
         self.project.accepts(hotfix)
         self.project.finish(hotfix)
         self.project.expect(v2.texts)
+
+    def test_a_hotfix_after_a_rollback_asks(self) -> None:
+        v2 = self.shipped(self.v1, fees=2)
+        self.project.finish(v2)
+        self.project.deploy(self.v1)
+        self.assertEqual(self.project.deploy(self.project.release(self.v1, fees=3), answer="skip"), 1)
+        self.project.expect(v2.texts)
+
+    def test_a_version_shows_the_release_after_a_rollback_to_be_newer(self) -> None:
+        v2 = self.shipped(self.v1, (1, 2), fees=2)
+        self.project.deploy(self.v1)
+        self.project.expect(self.shipped(v2, fees=3).texts)
 
     def test_a_deliberate_return_is_not_taken_for_the_newer_text(self) -> None:
         v2 = self.shipped(self.v1, (1, 2), fees=2)
@@ -231,7 +245,12 @@ class Team:
 
     def forward(self) -> None:
         views = self.random.sample(VIEWS, self.random.randint(0, 2))
-        self.merge({view: self.new_text() for view in views}, answer="")
+        self.merge({view: self.new_text() for view in views}, answer="run" if set(views) & set(self.rolled_back("eu")) else "")
+
+    def rolled_back(self, region: str) -> list[str]:
+        """The views whose edit may be a hotfix of what the region runs, although it has every versioned migration."""
+        running, head = self.project.deployed[region], self.main[-1]
+        return [view for view in VIEWS if running.versions == head.versions and running.texts[view] != head.texts[view]]
 
     def revert(self) -> None:
         view = self.random.choice(VIEWS)
