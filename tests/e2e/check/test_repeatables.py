@@ -88,6 +88,25 @@ class AdviceShips(Branch):
         self.asks("marker of an earlier edit", PRE, R__search=POST + wider)
         self.ships(new="SELECT rank FROM search", R__search=PRE + wider)
 
+    def test_a_rename_under_a_trigger_function(self):
+        stamp = STAMP.replace("NEW.seats := 1", "NEW.title := lower(NEW.title)")
+        edited = stamp.replace("title", "subject")
+        self.start(True, R__search=stamp)
+        self.asks("function stamp still names column title", V2__rename=RENAME + edited.splitlines()[0])
+        self.asks("must follow", POST, R__search=edited)
+        (self.app.dir / "V2__rename.steps").unlink()
+        self.ends(65, self.author.run("syzygy split"), "copy that statement", POST)
+        insert = "INSERT INTO booking (id, {0}) SELECT max(id) + 1, 'B' FROM booking RETURNING {0}"
+        self.ships(insert.format("title"), insert.format("subject"), R__search=POST + edited)
+
+    def test_a_function_cannot_be_replaced(self):
+        self.start(True, R__fee=FEE)
+        drop = "DROP ROUTINE IF EXISTS fee(int4);\n"
+        renamed = FEE.replace("(n ", "(m ").replace("SELECT n", "SELECT m")
+        for edited in (FEE.replace("RETURNS int", "RETURNS bigint"), renamed):
+            self.asks("refuse to replace function fee", drop, R__fee=edited)
+        self.ships("SELECT fee(1)", "SELECT fee(m => 1)", R__fee=PRE + drop + renamed)
+
     def test_a_renamed_table(self):
         for stage in ("pre_deploy", "post_deploy"):
             with self.subTest(stage):
@@ -116,6 +135,20 @@ class Questions(Branch):
         self.assertNotIn("bad-ignore", self.author.must("syzygy check"))
         self.author.commit()
         self.asks("without column title", R__search=PRE + DROP + comment + view("id"))
+
+    def test_a_function_gains_a_parameter_under_an_earlier_marker(self):
+        text = "DROP FUNCTION IF EXISTS fee;\n" + FEE
+        self.start(R__fee=PRE + text)
+        self.passes(R__fee=PRE + text.replace("n int", "n int, m int DEFAULT 0"))
+        required = text.replace("n int", "n int, m int")
+        asked = self.asks("Does old code call function fee", R__fee=PRE + required)
+        self.passes(R__fee=PRE + advice(asked, "-- syzygy:ignore") + "\n" + required)
+
+    def test_another_spelling_of_a_result(self):
+        for old, new in (("int", "integer"), ("numeric(9, 2)", "decimal"), ("SETOF booking", "SETOF public.booking")):
+            with self.subTest(new):
+                self.start(R__fee=FEE.replace("RETURNS int", f"RETURNS {old}"))
+                self.passes(R__fee=FEE.replace("RETURNS int", f"RETURNS {new}"))
 
     def test_a_versioned_file_narrows_the_view(self):
         self.start()

@@ -45,7 +45,11 @@ Result<void> check_later_functions(const SplitDraft& draft, const Piece& rename)
           rename.statement, "SPLIT_REFUSED",
           at(later.up.path, (*statements)[i].place) + " would give " + describe(action.object) + " the name " + name +
               " before the deployment, when a trigger finds an outdated value there",
-          {edit_fix("move that statement into this migration"),
+          {later.repeatable ? edit_fix("copy that statement to the end of this migration, so that the column and the "
+                                       "function change together, and add to " +
+                                           later.script,
+                                       "-- syzygy:stage post_deploy")
+                            : edit_fix("move that statement into this migration"),
            edit_fix("if the function serves other tables, give its migration", "-- syzygy:stage pre_deploy")});
     }
   }

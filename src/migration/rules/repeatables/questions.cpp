@@ -38,9 +38,10 @@ std::string copy_advice(const Object& object, const Objects& wanted) {
   return "copy the definition of " + object.description() + " and its grants from " + file_name(*object.file) +
          " to the end of this migration, so that one transaction drops and creates the " +
          std::string(to_string(object.creation.object.kind)) +
-         (needed.empty() ? ""
-                         : ". Above that, copy " + join_text(needed, " and ", &Object::description) +
-                               ", which a new database may lack at this point");
+         (needed.empty()
+              ? ""
+              : ". Above that, copy " + join_text(needed, " and ", &Object::description) +
+                    ", which a new database may lack at this point; leave out what this migration already creates");
 }
 
 }  // namespace
@@ -123,8 +124,9 @@ Diagnostic added_late(const std::string& what, const std::vector<std::string>& n
 
 Diagnostic names_removed(const Object& object, const std::string& what) {
   return {.file = object.file->up.path,
-          .problem = object.description() + " still names " + what +
-                     ", which this branch renames or drops, so this file will fail on a new database",
+          .problem = object.description() + " still names " + what + ", which this branch renames or drops, so " +
+                     (object.creation.is<op::CreateRoutine>() ? "the function" : "this file") +
+                     " will fail on a new database",
           .fixes = {edit_fix("update the definition of " + object.description() + " in this file")}};
 }
 

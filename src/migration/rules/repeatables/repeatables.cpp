@@ -34,6 +34,54 @@ std::vector<std::string> lacking_in(const std::vector<std::string>& others, std:
   return columns;
 }
 
+// Without type modifiers, which the server discards. Empty if the same result has other spellings.
+std::string comparable_result(std::string result) {
+  for (std::size_t at = result.find('('); at != std::string::npos; at = result.find('('))
+    result.erase(at, std::min(result.find(')', at), result.size()) + 1 - at);
+  const auto outputs = std::ranges::count(result, ',');
+  if (result.contains('.') || outputs == 1) return "";
+  return outputs == 0 ? result : result.substr(result.find(','));
+}
+
+bool keeps_calls(Routine routine, const Routine& old, bool compares_results) {
+  const std::string is = comparable_result(routine.returns);
+  const std::string was = comparable_result(old.returns);
+  if (!compares_results || is.empty() || was.empty() || is == was) routine.returns = old.returns;
+  return routine.accepts_calls_of(old);
+}
+
+Diagnostic cannot_replace_routine(const Object& old) {
+  const Action& creation = old.creation;
+  return {.problem = "PostgreSQL will refuse to replace " + old.description() +
+                     ", because the new definition changes its result, renames a parameter or removes a default",
+          .fixes = {
+              edit_fix(
+                  "if old code needs the previous definition, keep that one, and give the new definition another name"),
+              edit_fix("if old code works with the new definition, recreate the function; repeat its grants below this "
+                       "statement, and add above this statement",
+                       "DROP ROUTINE IF EXISTS " + sql_name(creation.object) + signature_of(creation) + ";")}};
+}
+
+Diagnostic loses_calls(const Object& old) {
+  const std::string what = old.description() + signature_of(old.creation);
+  return {
+      .problem = "changes the parameters of " + what +
+                 " before the deployment, because the file still has the pre_deploy marker of an earlier edit",
+      .question = "Does old code call " + what + "?",
+      .fixes = {
+          edit_fix("if old code calls the function, keep its parameters, and add new ones at the end with a DEFAULT"),
+          {Fix::Kind::kIgnore,
+           "if old code makes no call that the new definition rejects, change the function before the deployment; add "
+           "above the statement",
+           "-- syzygy:ignore " + std::string(kIgnoreName) + " because " + sql_name(old.creation.object.name) + ": " +
+               std::string(kReasonPlaceholder)}}};
+}
+
+bool body_names(const Object& object, const std::string& name) {
+  const auto* routine = object.creation.as<op::CreateRoutine>();
+  return routine != nullptr && has_any_name(routine->body, {&name, 1});
+}
+
 class BranchJudge {
  public:
   BranchJudge(Dialect dialect, std::span<const Migration> earlier, std::span<const Pending> pending)
@@ -52,6 +100,7 @@ class BranchJudge {
     initial_ = objects_;
     for (const Pending& one : in_running_order(pending_)) follow(*one.migration, schema_, objects_, one.stage);
     check_removed();
+    check_signatures();
     if (found_.empty()) check_unchanged_files();
     return std::move(found_);
   }
@@ -84,6 +133,7 @@ class BranchJudge {
     if (action.is<op::Call, op::HiddenCode, op::Unknown>() && !is_split_block(site.statement.text))
       opaque_.insert(site.migration);
     if (action.is<op::DropColumn, op::RenameColumn>()) column_changes_.push_back(action);
+    has_renames_ = has_renames_ || action.is<op::RenameObject>();
     const bool may_be_skipped = analysis.is_block && !is_split_block(site.statement.text);
     const bool is_certain = dialect_ == Dialect::kPostgres && !may_be_skipped && !opaque_.contains(site.migration);
     if (is_certain) check_dependents(action, analysis, site);
@@ -94,6 +144,7 @@ class BranchJudge {
       return;
     }
     if (old->removed_by) check_gap(*old, *site.migration);
+    if (is_certain && !old->removed_by && replaces(action)) check_routine(action, *old, site);
     if (!action.is<op::View>()) return;
     if (is_certain && !old->removed_by && replaces(action) && !check_replacement(action, *old, site)) return;
     if (old->removed_by || replaces(action)) check_columns(action, *old, site, stage);
@@ -120,6 +171,28 @@ class BranchJudge {
     if (only_slows || !runs(*drop.migration) || opaque_.contains(drop.migration)) return;
     if (original_of(*drop.migration).up.path != original_of(recreates).up.path)
       add(missing_until(object, recreates, wanted_), drop, {object.creation.object.name});
+  }
+
+  void check_routine(const Action& action, const Object& old, const Site& site) {
+    const auto* is = action.as<op::CreateRoutine>();
+    const auto* was = old.creation.as<op::CreateRoutine>();
+    if (is == nullptr || was == nullptr || was->signature.empty() || !opaque_.empty()) return;
+    if (!keeps_calls(Routine(*is), Routine(*was), !has_renames_))
+      add(cannot_replace_routine(old), site, {action.object.name});
+  }
+
+  // The rules ask about a routine that is only dropped.
+  void check_signatures() {
+    for (const auto& [key, old] : initial_.all()) {
+      const auto* was = old.creation.as<op::CreateRoutine>();
+      const std::optional<Site>& drop = objects_.all().at(key).removed_by;
+      if (was == nullptr || old.removed_by || !drop) continue;
+      if (drop->migration->up.stage != Stage::kPreDeploy || !has_earlier_marker(*drop->migration)) continue;
+      const auto& overloads = schema_.overloads_of(old.creation.object);
+      const auto serves = [&](const auto& one) { return keeps_calls(one.second, Routine(*was), false); };
+      if (!overloads.empty() && std::ranges::none_of(overloads, serves))
+        add(loses_calls(old), *drop, {old.creation.object.name});
+    }
   }
 
   // False if the server refuses it.
@@ -170,12 +243,18 @@ class BranchJudge {
   void check_unchanged_files() {
     const auto check = [&](const Object& object, const std::string& name, const std::string& what) {
       const Object* wanted = wanted_.find(object.creation);
-      if (wanted != nullptr && !runs(*wanted->file) && has_any_name(wanted->file->up.text, {&name, 1}))
+      if (wanted != nullptr && !runs(*wanted->file) &&
+          has_any_name(wanted->file->up.text, {&name, 1}, object.creation.is<op::CreateRoutine>() ? 1 : 0))
         add(names_removed(*wanted, what));
     };
     for (const Action& change : column_changes_) {
       if (schema_.column(change.object, change.part) != nullptr) continue;
       for (const Object* user : initial_.users_of(change, initial_schema_)) check(*user, change.part, part_of(change));
+      // A word in a function's body may mean anything, unless the branch has had to replace it.
+      for (const auto& [key, old] : initial_.all()) {
+        if (body_names(old, change.part) && !body_names(objects_.all().at(key), change.part))
+          check(old, change.part, part_of(change));
+      }
     }
     for (const auto& [key, object] : initial_.all()) {
       for (const ObjectName& need : object.needs) {
@@ -215,6 +294,7 @@ class BranchJudge {
   Objects wanted_;                     // as the branch's repeatable migrations define them
   std::set<const Migration*> opaque_;  // their code may have dropped or created anything
   std::vector<Action> column_changes_;
+  bool has_renames_ = false;  // a result's type may then have two names
   std::vector<Diagnostic> found_;
 };
 
