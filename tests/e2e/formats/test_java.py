@@ -63,6 +63,18 @@ class Locations(JavaProject):
         self.start({PROPERTIES: "spring.flyway.locations=classpath:schema"})
         self.ends(0, self.app.run("init"), f"dir {RESOURCES}/schema, format flyway", PROPERTIES)
 
+    def test_a_setting_that_does_not_name_the_source_folder(self):
+        for files in (
+            {"pom.xml": PLUGIN.format("filesystem:${migrations}")},
+            {"pom.xml": PLUGIN.format("filesystem:target/classes/db/migration"), "target/classes/db/migration/V9__old.sql": "SELECT 1;"},
+            {"flyway.conf": "flyway.locations=filesystem:sql"},
+            {"build.gradle": f"flyway.locations = ['filesystem:' + projectDir + '/{SQL}']"},
+            {YAML: "spring.flyway.locations: ${LOCATIONS}"},
+        ):
+            with self.subTest(files):
+                self.start({f"{SQL}/V1__member.sql": MEMBER, **files})
+                self.assertEqual(self.app.json("init")["dir"], SQL)
+
     def test_what_init_cannot_tell(self):
         for locations, words in (("sql/${STAGE}", "cannot tell which folder"), ("sql/common,filesystem:more", "one directory")):
             self.start({**FOLDERS, "more/V4__d.sql": "SELECT 1;", PROPERTIES: f"spring.flyway.locations={locations}"})
@@ -83,10 +95,12 @@ class JavaMigrations(JavaProject):
             "src/main/kotlin/V2_1__Flat.kt": "package db.migration.y2027",
             "src/migrations/java/db/migration/R__Refresh.java": "",
             "src/main/java/com/acme/V4__Bean.java": "package com.acme;\n@Component class V4__Bean extends BaseJavaMigration {}",
+            "src/main/java/com/acme/V4_1__Bean.java": "package com.acme;\n@Service class V4_1__Bean extends BaseJavaMigration {}",
             "library/src/main/java/db/migration/V5__Shared.java": "package db.migration;",
         }
         others = ("src/test/java/db/migration/V6__Test", "target/db/migration/V7__Copy", "other/src/main/java/db/migration/V8__Other")
         self.write({f"{name}.java": "package db.migration;" for name in (*others, "src/main/java/db/migration/Values")})
+        self.write({f"library/{RESOURCES}/db/dev/R__seed.sql": "SELECT 1;"})
         self.write({**found, "src/main/java/db/audit/V9__Audit.java": "package db.audit;"})
         run = self.ends(65, self.author.run("syzygy check"), "flyway migrate -target=2.1", "written in Kotlin")
         self.assertCountEqual(re.findall(r"^(\S+): error", run.out, re.M), found)

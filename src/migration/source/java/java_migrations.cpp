@@ -29,7 +29,8 @@ std::optional<std::string> version_in_name(const fs::path& file) {
 // Kotlin's packages need not match its folders, and Spring passes its beans to Flyway from any package.
 bool is_found_by_flyway(const fs::path& file, const Locations& locations) {
   const std::string source = read_bytes(file).value_or("");
-  if (source.contains("@Component") && source.contains("JavaMigration")) return true;
+  const bool is_bean = source.contains("@Component") || source.contains("@Service") || source.contains("@Named");
+  if (is_bean && source.contains("JavaMigration")) return true;
   for (const Line& line : lines_of(source)) {
     const std::string_view code = trim(line.text);
     if (!code.starts_with("package ")) continue;
@@ -59,14 +60,21 @@ Locations locations_for(const fs::path& directory, const std::vector<fs::path>& 
   return assumed;
 }
 
-// A module with SQL migrations of its own is another application.
-std::vector<fs::path> modules_sharing(const fs::path& own) {
-  const auto is_sql_migration = [](const fs::path& file) {
-    return file.extension() == ".sql" && version_in_name(file);
-  };
+// Whether the module has SQL migrations of its own. If its Flyway reads `directory`, those outside its locations are
+// only test data.
+bool is_another_application(const fs::path& module, const fs::path& directory, Dialect dialect) {
+  Locations locations = locations_of(module, dialect);
+  if (locations.setting.empty()) locations.packages.emplace_back("db/migration");
+  return std::ranges::any_of(contents_of(module).files, [&](const fs::path& file) {
+    return file.extension() == ".sql" && version_in_name(file) &&
+           (!locations.has_folder(directory) || locations.has_folder(file.parent_path()));
+  });
+}
+
+std::vector<fs::path> modules_sharing(const fs::path& own, const fs::path& directory, Dialect dialect) {
   std::vector<fs::path> modules{own};
   for (const fs::path& other : modules_in(build_root_of(own))) {
-    if (other != own && std::ranges::none_of(contents_of(other).files, is_sql_migration)) modules.push_back(other);
+    if (other != own && !is_another_application(other, directory, dialect)) modules.push_back(other);
   }
   return modules;
 }
@@ -87,7 +95,7 @@ std::vector<JavaMigration> find_java_migrations(const std::filesystem::path& dir
   const std::filesystem::path full = java::full_path(directory);
   const auto own = java::module_of(full);
   if (!own) return {};
-  const auto modules = java::modules_sharing(*own);
+  const auto modules = java::modules_sharing(*own, full, dialect);
   const java::Locations locations = java::locations_for(full, modules, dialect);
   std::vector<JavaMigration> found;
   for (const std::filesystem::path& module : modules) {

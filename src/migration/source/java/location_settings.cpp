@@ -61,6 +61,7 @@ std::string strings_in_expression(std::string_view code) {
     if (first == "(" || first == "[") ++depth;
     if (first == ")" || first == "]") --depth;
     if (first == "#" || (first == "/" && code.starts_with('/'))) code.remove_prefix(before(code, "\n").size());
+    if (first == "+") strings += "${...}";  // a computed location
     if (first != "\"" && first != "'") continue;
     append_item(strings, ",", before(code, first));
     code = after(code, first);

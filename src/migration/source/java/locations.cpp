@@ -51,6 +51,9 @@ std::string with_known_variables(std::string list, const fs::path& module, Diale
     substitute(list, name, ".");
   for (const char* name : {"${rootDir}", "$rootDir"})
     substitute(list, name, build_root_of(module).lexically_relative(module).string());
+  // A build copies the resources there.
+  for (const char* copy : {"${project.build.outputDirectory}", "target/classes", "build/resources/main"})
+    substitute(list, copy, "src/main/resources");
   // ${NAME:default}
   for (std::size_t at = list.find("${"); at != std::string::npos; at = list.find("${", at + 1)) {
     const std::size_t colon = list.find(':', at);
@@ -107,6 +110,16 @@ std::optional<fs::path> configured_module(const std::vector<fs::path>& modules, 
   const auto is_rival = [&](const fs::path& one) { return one != found.front() && has_default(one); };
   const bool borrows = !has_default(found.front()) && locations_of(found.front(), dialect).has_package("db/migration");
   return borrows || std::ranges::none_of(modules, is_rival) ? std::optional(found.front()) : std::nullopt;
+}
+
+std::size_t count_migration_folders(const std::vector<fs::path>& modules) {
+  std::set<fs::path> folders;
+  for (const fs::path& module : modules) {
+    for (const fs::path& file : contents_of(module).files) {
+      if (::fnmatch("[VBR]*__*.sql", file.filename().c_str(), 0) == 0) folders.insert(file.parent_path());
+    }
+  }
+  return folders.size();
 }
 
 // The folders of the locations. In a project without migrations, that is where the first one belongs.
@@ -218,13 +231,15 @@ Result<std::optional<Layout>> layout_of_project(const fs::path& directory, Diale
   if (!module) return std::nullopt;
   const Locations locations = locations_of(*module, dialect);
   if (!locations.unresolved.empty()) {
+    if (count_migration_folders(modules) <= 1) return std::nullopt;  // there is nothing to choose
     return refuse_locations(locations,
                             "cannot tell which folder Flyway's location " + locations.unresolved.front() +
                                 " is in production. Name the folder that has all migrations with syzygy init "
                                 "--dir DIRECTORY, and list its other subfolders under exclude in syzygy.toml");
   }
   const std::vector<fs::path> roots = roots_of(locations, *module, modules);
-  if (roots.empty()) return std::nullopt;
+  // A missing folder may be the name under which a container mounts the migrations.
+  if (roots.empty() || (!is_folder(roots.front()) && count_migration_folders(modules) > 0)) return std::nullopt;
   fs::path common = roots.front();
   for (const fs::path& root : roots) {
     while (!is_within(root, common)) common = common.parent_path();
