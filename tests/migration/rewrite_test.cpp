@@ -691,7 +691,7 @@ TEST(Split, AColumnThatIsNewMayBeRenamed) {
   const auto bridged =
       split_last({"CREATE TABLE t (a int);\n", "ALTER TABLE t ADD b int NOT NULL;\n" + renamed}, options);
   ASSERT_FALSE(bridged);
-  EXPECT_THAT(bridged.error().message, HasSubstr("add it as c"));
+  EXPECT_THAT(bridged.error().message, HasSubstr("add the column as c"));
 }
 
 // As lint has it: nothing is written anew where the session's TimeZone is UTC.
