@@ -46,7 +46,7 @@ const Rule kNewEnumValue{
     .group = HazardGroup::kBreaksOldCode,
     .severity = Severity::kOff,
     .consequence = Consequence::kFailsRelease,
-    .ruling = {.question = "Is it certain that no code writes the new value of {object} while old code can still run?",
+    .ruling = {.question = "Is it certain that no code writes the new value of this enum while old code can still run?",
                .instead = "move that code to a later release, so that old code never reads the value, and then add the "
                           "ignore comment",
                .setting = AnsweringSetting::kSeverity,

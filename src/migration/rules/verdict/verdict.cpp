@@ -65,8 +65,10 @@ bool is_objection(const Finding& finding, const Judged& judged, Orm of_project) 
     case Consequence::kLosesData:
       return true;
   }
-  // Without a stage, only what does harm in either stage is certain.
-  return !decision.question || (!is_answered_by_stage(finding) && rule.when == When::kAlways);
+  // Without a stage, only what does harm in either stage is certain. `split` adds an enum value before the
+  // deployment whatever the author answers.
+  return !decision.question ||
+         (!is_answered_by_stage(finding) && (rule.when == When::kAlways || &rule == &kNewEnumValue));
 }
 
 // Whether `migrate --pre-deploy` refuses. It also runs merged migrations, so it never does for a guess, or if it could
