@@ -21,6 +21,8 @@ Diagnostic missing_until(const Object& object, const Migration& recreates, const
 Diagnostic cannot_replace(const Object& view, const std::string& column, bool is_lost);
 // `stage` is that of the migration, if it has one.
 Diagnostic loses_columns(const Object& view, const ViewChange& change, Stage stage);
+Diagnostic cannot_replace_routine(const Object& old);
+Diagnostic loses_calls(const Object& old);
 Diagnostic added_late(const std::string& what, const std::vector<std::string>& names);
 Diagnostic names_removed(const Object& object, const std::string& what);
 // `earlier` is the path of a migration with a post-deploy part.

@@ -50,33 +50,6 @@ bool keeps_calls(Routine routine, const Routine& old, bool compares_results) {
   return routine.accepts_calls_of(old);
 }
 
-Diagnostic cannot_replace_routine(const Object& old) {
-  const Action& creation = old.creation;
-  return {.problem = "PostgreSQL will refuse to replace " + old.description() +
-                     ", because the new definition changes its result, renames a parameter or removes a default",
-          .fixes = {
-              edit_fix(
-                  "if old code needs the previous definition, keep that one, and give the new definition another name"),
-              edit_fix("if old code works with the new definition, recreate the function; repeat its grants below this "
-                       "statement, and add above this statement",
-                       "DROP ROUTINE IF EXISTS " + sql_name(creation.object) + signature_of(creation) + ";")}};
-}
-
-Diagnostic loses_calls(const Object& old) {
-  const std::string what = old.description() + signature_of(old.creation);
-  return {
-      .problem = "changes the parameters of " + what +
-                 " before the deployment, because the file still has the pre_deploy marker of an earlier edit",
-      .question = "Does old code call " + what + "?",
-      .fixes = {
-          edit_fix("if old code calls the function, keep its parameters, and add new ones at the end with a DEFAULT"),
-          {Fix::Kind::kIgnore,
-           "if old code makes no call that the new definition rejects, change the function before the deployment; add "
-           "above the statement",
-           "-- syzygy:ignore " + std::string(kIgnoreName) + " because " + sql_name(old.creation.object.name) + ": " +
-               std::string(kReasonPlaceholder)}}};
-}
-
 bool body_names(const Object& object, const std::string& name) {
   const auto* routine = object.creation.as<op::CreateRoutine>();
   return routine != nullptr && has_any_name(routine->body, {&name, 1});
