@@ -70,7 +70,7 @@ class FaultyAdviceTest(unittest.TestCase):
         self.assertIn("old code: fails", self.faults("rename-table/1", "s/(old|new|running) code|one release/something/g", applies=True))
 
     def test_a_fix_that_does_not_declare_its_loss(self):
-        faults = self.faults("alembic/filled-column", "s/; misses old code.s changes/ in old code and new code/", applies=True)
+        faults = self.faults("alembic/filled-column", "s/; login then misses later changes/ in old code and new code/", applies=True)
         self.assertRegex(faults, "login=once: a write is lost")
 
 

@@ -491,7 +491,9 @@ class RejectedReports(GateTest):
         self.has_columns("fax", "telex")
         self.assertEqual(self.gate()["rejected"], ["us"])
         advice = re.findall(r"syzygy (presence [^\n]*)", held.err)[0]
-        self.assertIn("reports rejected", self.exits(0, syzygy(*shlex.split(advice))).out)
+        self.assertNotIn("--token-file", advice)
+        as_operator = {"SYZYGY_TOKEN_FILE": self.tokens["right"]}
+        self.assertIn("reports rejected", self.exits(0, syzygy(*shlex.split(advice), env=as_operator)).out)
         self.exits(0, app.operate("presence", "exempt", "us", "--for", "1h"))
         self.exits(0, app.vote("eu", "v2"))
         self.has_columns("telex")

@@ -50,7 +50,7 @@ class MoveToAnotherTable(StepsTest):
     def between_the_stages(self, base=USERS, change=MOVE):
         project = self.started(base=base)
         (project.root / SOURCE).write_text(change)
-        self.ends(65, project.run("check"), "to keep every write: syzygy split")
+        self.ends(65, project.run("check"), "suit both releases: syzygy split")
         self.ends(0, project.run("split"), "deadlock")
         self.ends(0, project.run("check", "--strict", "--rows"))
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
@@ -114,7 +114,11 @@ class MoveToAnotherTable(StepsTest):
             ("", MOVE.replace("IS NOT NULL", "<> ''"), "a filter takes several releases"),
             ("", MOVE + "UPDATE faxes SET number = upper(number);", "move line 4"),
             ("", MOVE.replace(" PRIMARY KEY", ""), "a link table"),
-            ("", "UPDATE users SET meta = meta || jsonb_build_object('fax', fax); ALTER TABLE users DROP fax;", "a JSON key"),
+            (
+                "",
+                "UPDATE users SET meta = meta || jsonb_build_object('fax', fax); ALTER TABLE users DROP fax;",
+                "an existing column takes several releases",
+            ),
         ):
             with self.subTest(said):
                 project = self.started(base=USERS + base)
