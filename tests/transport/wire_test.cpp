@@ -437,9 +437,11 @@ TEST(Response, GoldenJson) {
       R"("progress":{"stepCount":1,"stepId":"0004","note":"statement 1 of 2","at":"1970-01-01T00:16:40Z"},)"
       R"("openedAt":"1970-01-01T00:16:39Z","electedAt":"1970-01-01T00:16:39.500Z",)"
       R"("cause":{"attention":"ATTENTION_WORKS","text":"eu is applying 0004 (1 of 1).",)"
-      R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z"}}],"now":"1970-01-01T00:16:41Z",)"
+      R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z",)"
+      R"("headline":"eu is applying 0004 (1 of 1)."}}],"now":"1970-01-01T00:16:41Z",)"
       R"("cause":{"attention":"ATTENTION_WORKS","text":"eu is applying 0004 (1 of 1).",)"
-      R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z"},"gateMode":"GATE_MODE_ENFORCE",)"
+      R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z",)"
+      R"("headline":"eu is applying 0004 (1 of 1)."},"gateMode":"GATE_MODE_ENFORCE",)"
       R"("releaseStatus":{"pending":[{"id":"0004","stage":"STAGE_PRE_DEPLOY"}]}})");
 }
 
