@@ -1,4 +1,5 @@
-// What is kept of the errors and notes that clients send. tests/e2e/daemon/test_row_data.py does the same with real servers.
+// What is kept of the errors and notes that clients send. tests/e2e/daemon/test_row_data.py does the same with real
+// servers.
 #include "api/redaction.h"
 
 #include <gmock/gmock.h>
