@@ -56,6 +56,7 @@ void Schema::share() {
   privileges_.share();
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): try_emplace() moves it
 void Schema::add(KnownTable table) {
   const std::string key = key_of(table.name);
   objects_.try_emplace(key, Known{.kind = ObjectKind::kTable});
