@@ -37,6 +37,7 @@ import new_database_row
 import round_rows
 import schema_row
 import stall_row
+import table_move_row
 import type_change_row
 import verify_row
 from figures import Bench, Failed
@@ -65,6 +66,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "backfill": lambda: backfill_row.backfill(bench),
         "type change": lambda: type_change_row.type_change(bench),
         "move": lambda: move_row.move(bench),
+        "table move": lambda: table_move_row.table_move(bench),
         "key": lambda: key_row.key(bench),
         "drop": lambda: drop_row.drop(bench),
         "lint": lambda: client_rows.lint(bench),

@@ -3,6 +3,8 @@
 
 #include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/child_fill.h"
+#include "migration/sql/generated/guarded_fills.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
@@ -20,6 +22,10 @@ SYZYGY_FUZZ_TARGET(generated_sql) {
     require(backfill->pages > 0, "a backfill makes progress");
     require(input.contains(backfill->set) && input.contains(backfill->where), "a backfill runs the file's own SQL");
   }
+  const migration::Backfill touch{.table = "parent", .set = "a = a", .where = std::string(input)};
+  if (const auto insert = migration::child_insert(touch, input))
+    require(insert->after.starts_with(" FOR SHARE"), "an INSERT of children locks their parents");
+  require(migration::guarded_fills_in(input).size() <= input.size(), "each guarded fill is part of the input");
   if (const auto validation = migration::read_validation(input)) {
     require(input.contains(validation->check), "a validation checks the file's own condition");
   }

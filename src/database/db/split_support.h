@@ -12,6 +12,7 @@
 #include "db/connection.h"
 #include "migration/sql/action.h"
 #include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/child_fill.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/validation.h"
 
@@ -44,6 +45,8 @@ class SplitSupport {
   virtual ~SplitSupport() = default;
 
   virtual Sql<TableLayout> read_layout(const std::string& table) = 0;
+  // The backfill's UPDATE, or the INSERT of generated/child_fill.h if the table's trigger allows that.
+  virtual Sql<migration::FillStatement> choose_fill(const migration::Backfill& backfill) = 0;
   virtual Sql<SideEffects> read_side_effects(const migration::Backfill& backfill, bool skips_triggers) = 0;
   // As applier::Target::holds_data().
   virtual Sql<bool> holds_data(const migration::ObjectName& table, const std::string& column) = 0;
@@ -55,7 +58,8 @@ class SplitSupport {
   [[nodiscard]] virtual std::string in_pages(const TableLayout& layout, std::uint64_t from,
                                              std::uint64_t end) const = 0;
   // Fills up to `limit` of the remaining rows. It reads the whole table, and locks only what it finds.
-  [[nodiscard]] virtual std::string fill_remaining(const migration::Backfill& backfill, int limit) const = 0;
+  [[nodiscard]] virtual std::string fill_remaining(const migration::Backfill& backfill,
+                                                   const migration::FillStatement& fill, int limit) const = 0;
   // The condition that this statement has found no row. REQUIRES: its transaction.
   [[nodiscard]] virtual std::string none_filled() const = 0;
 

@@ -1,5 +1,6 @@
 """A column moves to another table. split_oracle/patterns generates further shapes and writes."""
 
+import itertools
 import unittest
 import uuid
 
@@ -61,8 +62,9 @@ class MoveToAnotherTable(StepsTest):
         connection.execute("UPDATE faxes SET label = 'kept'")
         old = "SELECT id, fax FROM users ORDER BY id"
         new = "SELECT id, number, label FROM users FULL JOIN faxes ON user_id = id ORDER BY id"
-        for title, (statements, expected) in self.SITUATIONS.items():
-            with self.subTest(title), connection.transaction(force_rollback=True):
+        for level, (title, (statements, expected)) in itertools.product(("READ COMMITTED", "REPEATABLE READ"), self.SITUATIONS.items()):
+            with self.subTest(title, level=level), connection.transaction(force_rollback=True):
+                connection.execute(f"SET TRANSACTION ISOLATION LEVEL {level}")
                 connection.execute(statements)
                 self.assertEqual(connection.execute(old).fetchall(), [row[:2] for row in expected])
                 self.assertEqual(connection.execute(new).fetchall(), expected)

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kPage = "page ";
 constexpr std::string_view kAllFilled = "filled";
-constexpr std::uint64_t kPagesMin = 4;  // up to a thousand narrow rows, which take about one --batch-time
+constexpr std::uint64_t kPagesMin = 2;  // up to 500 narrow rows, which take about one --batch-time on a slow server
 constexpr int kRowsMoved = 1'000;
 constexpr int kSearchesMax = 100;
 
@@ -25,6 +25,7 @@ std::string PageCursor::position_of(std::uint64_t page) const {
 
 db::Sql<void> PageCursor::open() {
   layout_ = SYZYGY_TRY(pages_.read_layout(backfill_.table));
+  fill_ = SYZYGY_TRY(pages_.choose_fill(backfill_));
   const auto mark = SYZYGY_TRY(ledger_.begun(step_.id));
   page_ = 0;
   if (mark && mark->direction == step_.direction && mark->reached.starts_with(kPage)) {
@@ -75,9 +76,9 @@ db::Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
 }
 
 std::string PageCursor::batch_sql() const {
-  if (phase_ == Phase::kSearch) return pages_.fill_remaining(backfill_, kRowsMoved);
+  if (phase_ == Phase::kSearch) return pages_.fill_remaining(backfill_, fill_, kRowsMoved);
   const std::string pages = phase_ == Phase::kPages ? pages_.in_pages(layout_, page_, batch_end_) + " AND " : "";
-  return "UPDATE " + backfill_.table + " SET " + backfill_.set + " WHERE " + pages + backfill_.where;
+  return fill_.where(pages + backfill_.where);
 }
 
 // A search reports its result through the mark, so that no reply is awaited while its rows are locked.

@@ -31,6 +31,7 @@ class PageCursor final : public BackfillCursor {
   [[nodiscard]] std::uint64_t page() const { return page_; }
   [[nodiscard]] std::uint64_t pages() const { return layout_.pages; }
   [[nodiscard]] bool skips_triggers() const { return skips_triggers_; }
+  [[nodiscard]] bool updates_table() const { return fill_.updates; }
   // Makes a batch fail if row-level security would filter its rows.
   void guard_rows();
 
@@ -59,6 +60,7 @@ class PageCursor final : public BackfillCursor {
   const Step& step_;
   const migration::Backfill& backfill_;
   db::TableLayout layout_;
+  migration::FillStatement fill_;
   Phase phase_ = Phase::kPages;
   std::uint64_t page_ = 0;
   std::uint64_t batch_end_ = 0;  // of the batch that next() returned last

@@ -33,7 +33,7 @@ ApplyResult PagedBackfillOperation::apply() {
     return {};
   };
   if (auto stopped = run_.begin(true, open, [&] { return cursor.write_start(); })) return std::move(*stopped);
-  run_.warn_of_triggers(effects.triggers);
+  if (cursor.updates_table()) run_.warn_of_triggers(effects.triggers);
   // The copy in a helper column is verified for every row before its source is dropped.
   if (effects.bridge_removal.empty() && !context_.options.allows_filtered_rows) {
     cursor.guard_rows();

@@ -25,6 +25,19 @@ Sql<TableLayout> PostgresSplitSupport::read_layout(const std::string& table) {
   return TableLayout{std::strtoull(row[0].c_str(), nullptr, 10), row[1], row[2] == "t", row[3]};
 }
 
+Sql<migration::FillStatement> PostgresSplitSupport::choose_fill(const migration::Backfill& backfill) {
+  if (migration::only_touches(backfill)) {
+    const Rows functions =
+        SYZYGY_TRY(db_.query("select prosrc from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid "
+                             "where tgrelid = $1::pg_catalog.regclass and tgname ~ '^!syzygy_' and tgenabled = 'A'",
+                             {backfill.table}));
+    for (const Row& function : functions) {
+      if (const auto insert = migration::child_insert(backfill, function[0])) return *insert;
+    }
+  }
+  return migration::FillStatement{"UPDATE " + backfill.table + " SET " + backfill.set};
+}
+
 Sql<SideEffects> PostgresSplitSupport::read_side_effects(const migration::Backfill& backfill, bool skips_triggers) {
   const auto assignment = migration::match_sql(backfill.set, "{column} = {value}");
   const std::string column = assignment ? assignment->at("column") : backfill.set;
@@ -70,11 +83,12 @@ std::string PostgresSplitSupport::in_pages(const TableLayout& layout, std::uint6
          ") AS item))";
 }
 
-std::string PostgresSplitSupport::fill_remaining(const migration::Backfill& backfill, int limit) const {
-  return fmt::format(
-      "WITH filled AS (UPDATE {0} SET {1} WHERE ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {2} LIMIT {3})) AND {2} "
-      "RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled",
-      backfill.table, backfill.set, backfill.where, limit);
+std::string PostgresSplitSupport::fill_remaining(const migration::Backfill& backfill,
+                                                 const migration::FillStatement& fill, int limit) const {
+  const std::string remaining = fmt::format("ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {1} LIMIT {2})) AND {1}",
+                                            backfill.table, backfill.where, limit);
+  return "WITH filled AS (" + fill.where(remaining) +
+         " RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled";
 }
 
 Sql<bool> PostgresSplitSupport::holds_data(const migration::ObjectName& table, const std::string& column) {

@@ -16,12 +16,14 @@ class PostgresSplitSupport final : public SplitSupport {
   explicit PostgresSplitSupport(Connection& db) : db_(db) {}
 
   Sql<TableLayout> read_layout(const std::string& table) override;
+  Sql<migration::FillStatement> choose_fill(const migration::Backfill& backfill) override;
   Sql<SideEffects> read_side_effects(const migration::Backfill& backfill, bool skips_triggers) override;
   Sql<bool> holds_data(const migration::ObjectName& table, const std::string& column) override;
   Sql<std::string> grant_to_skip_triggers() override;
   Sql<void> skip_triggers(bool skip) override;
   [[nodiscard]] std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const override;
-  [[nodiscard]] std::string fill_remaining(const migration::Backfill& backfill, int limit) const override;
+  [[nodiscard]] std::string fill_remaining(const migration::Backfill& backfill, const migration::FillStatement& fill,
+                                           int limit) const override;
   [[nodiscard]] std::string none_filled() const override { return "pg_catalog.current_setting('syzygy.filled') = '0'"; }
   Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) override {
     return swap_verification(db_, swap, index);

@@ -69,8 +69,12 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
     return context.name_beside(copy, made_name({"syzygy", way, move.child.name}));
   };
   const auto trigger = [&](std::string_view way) { return sql_name(made_name({"!syzygy", way, move.child.name})); };
-  const TableBridge bridge = table_bridge(move, {preconditions.table_sql, context.table_of(copy), function("copy_to"),
-                                                 function("copy_from"), trigger("copy_to"), trigger("copy_from")});
+  const bool predates_detection = context.options.has_written("CREATE FUNCTION " + function("copy_to") + "()") &&
+                                  !context.options.has_written(kDetectsHiddenChild);
+  const TableBridge bridge = table_bridge(move,
+                                          {preconditions.table_sql, context.table_of(copy), function("copy_to"),
+                                           function("copy_from"), trigger("copy_to"), trigger("copy_from")},
+                                          predates_detection ? HiddenChild::kIgnored : HiddenChild::kDetected);
   SYZYGY_TRY(ask_about_childless_rows(context, move, bridge));
   context.note("until the post-deploy stage, triggers copy between " + both +
                ". If both releases change one value at the same moment, one of them can get a deadlock error");

@@ -44,32 +44,7 @@ constexpr std::string_view kTableGuard =
 // on every UPDATE, because UPDATE OF misses what a BEFORE trigger assigns.
 constexpr std::string_view kTableTriggers =
     R"(CREATE FUNCTION {forward}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $syzygy_function$
-#variable_conflict use_column
-DECLARE
-  syzygy_fills boolean := current_setting('{filling}', true) IS NOT DISTINCT FROM 'on';
-  syzygy_moved boolean := TG_OP = 'UPDATE' AND {parent_key_changed};
-  syzygy_written boolean := TG_OP = 'UPDATE' AND {parent_changed};
-BEGIN
-  IF TG_OP = 'UPDATE' AND NOT (syzygy_fills OR syzygy_moved OR syzygy_written) THEN RETURN NULL; END IF;
-  IF syzygy_moved THEN
-    PERFORM set_config('{copying}', 'on', true);
-    UPDATE {child} AS c SET {follow_key} WHERE ({c_key}) = ({old_parent_key});
-  END IF;
-  IF TG_OP = 'INSERT' OR syzygy_moved AND NOT syzygy_written THEN  -- adopt a child that came first
-    UPDATE {parent} AS p SET {adopt} FROM {child} AS c
-      WHERE ({p_key}) = ({new_parent_key}) AND {joined} AND {differs};
-  END IF;
-  PERFORM set_config('{copying}', 'on', true);
-  UPDATE {child} AS c SET {copy_forward} FROM {parent} AS p
-    WHERE ({p_key}) = ({new_parent_key}) AND {joined} AND {differs};
-  INSERT INTO {child} ({child_key}, {child_values}) SELECT {p_key}, {p_values} FROM {parent} AS p
-    WHERE ({p_key}) = ({new_parent_key}) AND (syzygy_fills OR num_nonnulls({p_values}) > 0)
-      AND NOT EXISTS (SELECT FROM {child} AS c WHERE {joined} AND NOT {differs})
-    ON CONFLICT ({child_key}) DO UPDATE SET {take_excluded};
-  PERFORM set_config('{copying}', '', true);
-  RETURN NULL;
-END
-$syzygy_function$;
+{forward_body}$syzygy_function$;
 CREATE FUNCTION {back}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $syzygy_function$
 #variable_conflict use_column
 BEGIN
@@ -85,7 +60,7 @@ $syzygy_function$;
 CREATE TRIGGER {trigger} AFTER INSERT OR UPDATE ON {parent} FOR EACH ROW EXECUTE FUNCTION {forward}();
 ALTER TABLE {parent} ENABLE ALWAYS TRIGGER {trigger};
 CREATE TRIGGER {back_trigger} AFTER INSERT OR UPDATE OR DELETE ON {child} FOR EACH ROW
-  WHEN (current_setting('{copying}', true) IS DISTINCT FROM 'on') EXECUTE FUNCTION {back}();
+  WHEN (current_setting({copying}, true) IS DISTINCT FROM 'on') EXECUTE FUNCTION {back}();
 ALTER TABLE {child} ENABLE ALWAYS TRIGGER {back_trigger})";
 
 constexpr std::string_view kTableVerification = R"(DO $syzygy$
@@ -114,21 +89,23 @@ std::string for_each_pair(const TableMove::Columns& columns, std::string_view it
 
 }  // namespace
 
-TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names) {
+TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, HiddenChild hidden) {
   constexpr std::size_t kHashDigits = 12;
   const std::string hash = sha256_hex(names.child).substr(0, kHashDigits);
   const std::string filling = "syzygy.filling_" + hash;
   const auto key = [&](std::string_view item) { return for_each_pair(move.key, item); };
   const auto values = [&](std::string_view item) { return for_each_pair(move.values, item); };
-  const auto fill = [&](std::string_view sql) {
+  const auto fill = [&](std::string_view sql, const std::string& forward_body = {}) {
     return fmt::format(
         fmt::runtime(sql), fmt::arg("parent", names.parent), fmt::arg("child", names.child),
         fmt::arg("forward", names.forward), fmt::arg("back", names.back), fmt::arg("trigger", names.trigger),
         fmt::arg("back_trigger", names.back_trigger), fmt::arg("parent_name", as_sql_text(names.parent)),
         fmt::arg("child_name", as_sql_text(names.child)),
-        fmt::arg("name_pairs", for_each_pair(move.values, "({0}, {1})", as_sql_text)), fmt::arg("filling", filling),
-        fmt::arg("copying", "syzygy.copying_" + hash), fmt::arg("p_key", key("p.{0}")), fmt::arg("c_key", key("c.{1}")),
-        fmt::arg("child_key", key("{1}")), fmt::arg("p_values", values("p.{0}")), fmt::arg("c_values", values("c.{1}")),
+        fmt::arg("name_pairs", for_each_pair(move.values, "({0}, {1})", as_sql_text)),
+        fmt::arg("filling", as_sql_text(filling)), fmt::arg("forward_body", forward_body),
+        fmt::arg("old_parent_values", values("OLD.{0}")), fmt::arg("copying", as_sql_text("syzygy.copying_" + hash)),
+        fmt::arg("p_key", key("p.{0}")), fmt::arg("c_key", key("c.{1}")), fmt::arg("child_key", key("{1}")),
+        fmt::arg("p_values", values("p.{0}")), fmt::arg("c_values", values("c.{1}")),
         fmt::arg("child_values", values("{1}")), fmt::arg("old_parent_key", key("OLD.{0}")),
         fmt::arg("new_parent_key", key("NEW.{0}")), fmt::arg("old_child_key", key("OLD.{1}")),
         fmt::arg("new_child_key", key("NEW.{1}")), fmt::arg("new_child_values", values("NEW.{1}")),
@@ -152,7 +129,7 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names) {
       move.has_every_row ? "" : "num_nonnulls(" + values("{0}") + ") > 0 AND ", names.child, key("syzygy_child.{1}"),
       own_key, filling);
   return {.guard = fill(kTableGuard),
-          .install = fill(kTableTriggers),
+          .install = fill(kTableTriggers, fill(copy_to_child_body(hidden))),
           .touch = values("{0} = {0}"),
           .unfilled = unfilled,
           .verify = fill(kTableVerification),

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "migration/rules/common/table_move.h"
+#include "migration/sql/generated/child_fill.h"
 
 namespace syzygy::migration {
 
@@ -29,6 +30,6 @@ struct TableBridgeNames {
   std::string back_trigger;
 };
 
-TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names);
+TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, HiddenChild hidden);
 
 }  // namespace syzygy::migration
