@@ -154,6 +154,17 @@ TEST(Pace, TheFixedCostIsMeasuredAgainAfterABatchThatSkippedIt) {
   EXPECT_EQ(size.next(), 5'000U);
 }
 
+TEST(Pace, AStallIsNotMistakenForAFixedCost) {
+  constexpr Micros kPerPage{3'000};
+  for (int stalled = 0; stalled < 10; ++stalled) {
+    BatchSize size({2, 200}, Duration{8});
+    for (int i = 0; i < 50; ++i) {
+      EXPECT_LE(size.next(), 4U) << "batch " << i << ", after a stall in batch " << stalled;
+      size.committed(kPerPage * static_cast<int>(size.next()) + Micros{i == stalled ? 30'000 : 0}, {});
+    }
+  }
+}
+
 TEST(Pace, OnlyABatchThatCanShrinkHasATimeLimit) {
   BatchSize size({10, 5'000}, Duration{50});
   for (int i = 0; i < 20; ++i) size.committed(Micros{100}, {});

@@ -15,9 +15,10 @@ from backfill_row import measure, psql, url_of
 from backfill_shapes import NOTHING, PGROLL, SYZYGY
 from figures import Bench, Failed, ms
 from servers import Postgres, run
-from type_change_row import IDLE_SECONDS, SHARE_OF_PGROLL, TABLE
+from type_change_row import IDLE_SECONDS, TABLE
 
 ROWS = 1_000_000  # SYZYGY_BENCH_ROWS overrides it
+SHARE_OF_PGROLL = 0.5  # the goal for the time
 WRITES, REPEATS = 5_000, 7  # of each kind; the fastest repeat counts
 
 CHANGE = (

@@ -10,13 +10,13 @@ from dataclasses import asdict, replace
 from pathlib import Path
 
 import pgroll_peer
-from backfill_row import EXTRA_WAIT, Figures, measure, psql, url_of
+from backfill_row import Figures, measure, psql, url_of
 from backfill_shapes import NOTHING, PGROLL, PLAIN, SYZYGY
-from figures import Bench, Failed, ms
+from figures import MS, Bench, Failed, ms
 from servers import Postgres, run
 
 ROWS = 300_000  # SYZYGY_BENCH_ROWS overrides it
-SHARE_OF_PGROLL = 0.5  # the goal for the time
+SHARE_OF_PGROLL, LONGEST_WAIT = 0.33, 20 * MS  # the goals
 IDLE_SECONDS = 5
 
 TABLE = "CREATE TABLE orders (id bigint PRIMARY KEY, customer_id bigint, amount integer);\n"
@@ -71,12 +71,11 @@ def _split(syzygy: Path, url: str, root: Path) -> list[object]:
 
 
 def _report(bench: Bench, name: str, results: dict[str, Figures]) -> None:
-    limit = max(results[NOTHING].waits) + EXTRA_WAIT
     for tool, figures in results.items():
         longest = max(figures.waits)
         cells = (f"{name}: {tool}", f"longest wait {ms(longest)}", f"took {figures.took / 1e9:.1f} s")
         if tool == SYZYGY:
-            bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
+            bench.line(*cells, f"≤ {ms(LONGEST_WAIT)}", longest <= LONGEST_WAIT)
         else:
             bench.line(*cells)
     if PGROLL in results:

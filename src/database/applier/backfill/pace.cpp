@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
-#include <utility>
 
 namespace syzygy::applier {
 namespace {
@@ -13,20 +12,33 @@ double seconds_of(Micros time) { return std::chrono::duration<double>(time).coun
 }  // namespace
 
 BatchSize::BatchSize(BatchLimits limits, Duration aim)
-    : limits_{std::min(limits.min, limits.max), limits.max}, aim_(aim), size_(std::min(kFirst, limits.max)) {}
+    : limits_{std::min(limits.min, limits.max), limits.max},
+      aim_(aim),
+      size_(std::min({kFirst, 2 * limits.min, limits.max})) {}
 
 void BatchSize::committed(Micros took, Duration round_trip) {
   const Micros worked = std::max(Micros{1}, took - Micros{round_trip});
   if (measuring_) {
-    const Micros per_row = std::max(Micros{0}, *measuring_ - worked) / static_cast<Micros::rep>(size_ - 1);
-    fixed_ = std::clamp(worked - per_row, Micros{0}, *measuring_);
-    resize(*std::exchange(measuring_, std::nullopt), round_trip);
+    measure(*measuring_, worked, round_trip);
   } else if (needs_measuring(worked)) {
-    measuring_ = worked;
+    measuring_ = Measurement{.slow_batch = worked};
   } else {
     if (fixed_) fixed_ = std::min(*fixed_, worked);
     resize(worked, round_trip);
   }
+}
+
+// A stall of the machine that passed for the fixed part would enlarge every later batch, so a slow row is repeated.
+void BatchSize::measure(Measurement& measurement, Micros worked, Micros round_trip) {
+  constexpr int kSamplesMax = 3;
+  const Micros slow_batch = measurement.slow_batch;
+  measurement.fastest_row = std::min(measurement.fastest_row, worked);
+  if (measurement.fastest_row > aim_ && ++measurement.samples < kSamplesMax) return;
+  const Micros per_row =
+      std::max(Micros{0}, slow_batch - measurement.fastest_row) / static_cast<Micros::rep>(size_ - 1);
+  fixed_ = std::clamp(measurement.fastest_row - per_row, Micros{0}, slow_batch);
+  measuring_.reset();
+  resize(slow_batch, round_trip);
 }
 
 // A batch that matches no row may skip the fixed part, so the measurement is repeated while the smallest batch is slow.

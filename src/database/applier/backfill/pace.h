@@ -21,7 +21,7 @@ struct BatchLimits {
 // Adapts the size of a batch to the time for which it may keep rows locked.
 //
 // A batch costs a fixed part, such as planning or the scan of another table, and a part per row. Only the second
-// shrinks with the batch. If a small batch is slow, one batch of a single row tells the two apart.
+// shrinks with the batch. If a small batch is slow, batches of a single row tell the two apart.
 class BatchSize {
  public:
   static constexpr std::uint64_t kFirst = 16;
@@ -40,14 +40,21 @@ class BatchSize {
   void conflicted();
 
  private:
+  struct Measurement {
+    Micros slow_batch;
+    Micros fastest_row = Micros::max();
+    int samples = 0;
+  };
+
+  void measure(Measurement& measurement, Micros worked, Micros round_trip);
   [[nodiscard]] bool needs_measuring(Micros worked) const;
   void resize(Micros worked, Micros round_trip);
 
   BatchLimits limits_;
   Micros aim_;
   std::uint64_t size_;
-  std::optional<Micros> measuring_;  // the time of the slow batch, until the single row has been committed
-  std::optional<Micros> fixed_;      // never more than the fastest batch since it was measured
+  std::optional<Measurement> measuring_;
+  std::optional<Micros> fixed_;  // never more than the fastest batch since it was measured
 };
 
 // An average that follows about the last kWindow, including the time spent waiting.
