@@ -1,4 +1,4 @@
-"""A new database from a history of 150 files, beside one psql process that runs each file in a transaction.
+"""A new database from a history of 300 files, beside one psql process that runs each file in a transaction.
 
 The files are of the kind that an ORM writes: tables with keys and indexes, and later columns, foreign keys and drops. The second figure is
 `migrate --local` with a schema file when nothing has changed. Each is the median of several runs on one server.
@@ -11,7 +11,7 @@ from figures import Bench, ms
 from servers import Postgres
 from verify_row import timed
 
-FILES = 150
+FILES = 300
 RUNS = 7
 
 

@@ -8,6 +8,16 @@
 #include "db/keeping.h"
 
 namespace syzygy::applier {
+namespace {
+
+// No region acts on a step that builds a new development database. If the server crashes, it loses whole steps with
+// their history, and the next run applies them again.
+bool leaves_flush_to_last_step(const StepContext& context) {
+  return context.run.empty_database && context.run.round.value.starts_with(history::kLocalRoundPrefix) &&
+         !context.options.last;
+}
+
+}  // namespace
 
 ApplyResult TransactionalOperation::apply() {
   if (auto refused = refuse_transaction_control()) return std::move(*refused);
@@ -35,6 +45,7 @@ ApplyResult TransactionalOperation::apply() {
                                        .waiter = &waiter,
                                        .yield = YieldPolicy::kToBlockedSessions,
                                        .announces = true,
+                                       .flushes = !leaves_flush_to_last_step(context_),
                                        .prelude = prelude_of(step_)},
                                       body);
   if (ended) return std::move(*ended);
