@@ -85,6 +85,18 @@ class TableBackfill(StepsTest):
             connection.rollback()
         self.assertEqual(unrelated.execute("UPDATE users SET name = 'Bo'").rowcount, 3)
 
+    def test_a_default_that_only_the_applier_can_compute_loses_no_write_and_stops_no_delete(self):
+        project = self.before_the_backfill()
+        project.sql("ALTER TABLE faxes ADD author text NOT NULL DEFAULT nullif(current_setting('application_name'), '')")
+        connection = self.old_code(project, psycopg.IsolationLevel.REPEATABLE_READ)
+        self.ends(0, project.run(*PRE_DEPLOY))
+        with self.assertRaises(psycopg.errors.NotNullViolation):
+            connection.execute(WRITES[0])
+        connection.rollback()
+        connection.execute("DELETE FROM faxes")
+        connection.commit()
+        self.assert_copied(project)
+
     def test_a_repeatable_read_write_before_the_backfill_succeeds(self):
         for write in WRITES:
             with self.subTest(write):

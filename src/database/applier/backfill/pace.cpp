@@ -28,7 +28,8 @@ void BatchSize::committed(Micros took, Duration round_trip) {
   }
 }
 
-// A stall of the machine that passed for the fixed part would enlarge every later batch, so a slow row is repeated.
+// A stall of the machine that passed for the fixed part would enlarge every later batch, so the fastest of several
+// samples counts.
 void BatchSize::measure(Measurement& measurement, Micros worked, Micros round_trip) {
   constexpr int kSamplesMax = 3;
   const Micros slow_batch = measurement.slow_batch;

@@ -31,7 +31,7 @@ class PageCursor final : public BackfillCursor {
   [[nodiscard]] std::uint64_t page() const { return page_; }
   [[nodiscard]] std::uint64_t pages() const { return layout_.pages; }
   [[nodiscard]] bool skips_triggers() const { return skips_triggers_; }
-  [[nodiscard]] bool updates_table() const { return fill_.updates; }
+  [[nodiscard]] bool updates_table() const { return fill_.updates_table; }
   // Makes a batch fail if row-level security would filter its rows.
   void guard_rows();
 

@@ -50,8 +50,7 @@ CREATE FUNCTION {back}() RETURNS trigger LANGUAGE plpgsql SET search_path FROM C
 BEGIN
   IF TG_OP = 'INSERT' AND num_nonnulls({new_child_values}) = 0 THEN RETURN NULL; END IF;
   IF TG_OP = 'UPDATE' AND NOT {child_changed} THEN RETURN NULL; END IF;
-  UPDATE {parent} AS p SET {clear}
-    WHERE ({p_key}) = ({old_child_key}) AND num_nonnulls({p_values}) > 0 AND NOT EXISTS (SELECT FROM {child} AS c WHERE {joined});
+{clear_parent}
   UPDATE {parent} AS p SET {copy_back} FROM {child} AS c
     WHERE ({c_key}) IN (({old_child_key}), ({new_child_key})) AND {joined} AND {differs};
   RETURN NULL;
@@ -62,6 +61,15 @@ ALTER TABLE {parent} ENABLE ALWAYS TRIGGER {trigger};
 CREATE TRIGGER {back_trigger} AFTER INSERT OR UPDATE OR DELETE ON {child} FOR EACH ROW
   WHEN (current_setting({copying}, true) IS DISTINCT FROM 'on') EXECUTE FUNCTION {back}();
 ALTER TABLE {child} ENABLE ALWAYS TRIGGER {back_trigger})";
+
+// The parent's trigger need not look for a hidden child after new code has deleted or reassigned a visible one.
+std::string clear_parent_sql(HiddenChild hidden) {
+  std::string update = R"(  UPDATE {parent} AS p SET {clear}
+    WHERE ({p_key}) = ({old_child_key}) AND num_nonnulls({p_values}) > 0 AND NOT EXISTS (SELECT FROM {child} AS c WHERE {joined});)";
+  if (hidden == HiddenChild::kIgnored) return update;
+  return "  PERFORM set_config({copying}, 'child is gone', true);\n" + update +
+         "\n  PERFORM set_config({copying}, '', true);";
+}
 
 constexpr std::string_view kTableVerification = R"(DO $syzygy$
 #variable_conflict use_column
@@ -95,14 +103,14 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
   const std::string filling = "syzygy.filling_" + hash;
   const auto key = [&](std::string_view item) { return for_each_pair(move.key, item); };
   const auto values = [&](std::string_view item) { return for_each_pair(move.values, item); };
-  const auto fill = [&](std::string_view sql, const std::string& forward_body = {}) {
+  const auto fill = [&](std::string_view sql, const auto&... parts) {
     return fmt::format(
         fmt::runtime(sql), fmt::arg("parent", names.parent), fmt::arg("child", names.child),
         fmt::arg("forward", names.forward), fmt::arg("back", names.back), fmt::arg("trigger", names.trigger),
         fmt::arg("back_trigger", names.back_trigger), fmt::arg("parent_name", as_sql_text(names.parent)),
         fmt::arg("child_name", as_sql_text(names.child)),
         fmt::arg("name_pairs", for_each_pair(move.values, "({0}, {1})", as_sql_text)),
-        fmt::arg("filling", as_sql_text(filling)), fmt::arg("forward_body", forward_body),
+        fmt::arg("filling", as_sql_text(filling)), fmt::arg("new_parent_values", values("NEW.{0}")),
         fmt::arg("old_parent_values", values("OLD.{0}")), fmt::arg("copying", as_sql_text("syzygy.copying_" + hash)),
         fmt::arg("p_key", key("p.{0}")), fmt::arg("c_key", key("c.{1}")), fmt::arg("child_key", key("{1}")),
         fmt::arg("p_values", values("p.{0}")), fmt::arg("c_values", values("c.{1}")),
@@ -117,7 +125,7 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
                  differs_sql(key("NEW.{1}") + ", " + values("NEW.{1}"), key("OLD.{1}") + ", " + values("OLD.{1}"))),
         fmt::arg("follow_key", key("{1} = NEW.{0}")), fmt::arg("adopt", values("{0} = coalesce(c.{1}, p.{0})")),
         fmt::arg("copy_forward", values("{1} = p.{0}")), fmt::arg("take_excluded", values("{1} = excluded.{1}")),
-        fmt::arg("copy_back", values("{0} = c.{1}")), fmt::arg("clear", values("{0} = NULL")));
+        fmt::arg("copy_back", values("{0} = c.{1}")), fmt::arg("clear", values("{0} = NULL")), parts...);
   };
   // With NOT EXISTS, each batch could hash the whole child. The subquery that sets the signal is evaluated once for
   // each batch.
@@ -129,7 +137,8 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
       move.has_every_row ? "" : "num_nonnulls(" + values("{0}") + ") > 0 AND ", names.child, key("syzygy_child.{1}"),
       own_key, filling);
   return {.guard = fill(kTableGuard),
-          .install = fill(kTableTriggers, fill(copy_to_child_body(hidden))),
+          .install = fill(kTableTriggers, fmt::arg("forward_body", fill(copy_to_child_body(hidden))),
+                          fmt::arg("clear_parent", fill(clear_parent_sql(hidden)))),
           .touch = values("{0} = {0}"),
           .unfilled = unfilled,
           .verify = fill(kTableVerification),

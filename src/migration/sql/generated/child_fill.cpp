@@ -16,16 +16,19 @@ DECLARE
 BEGIN
   IF TG_OP = 'UPDATE' AND NOT (syzygy_fills OR syzygy_moved OR syzygy_written) THEN RETURN NULL; END IF;
 )";
-  // Only ON CONFLICT looks past the snapshot. The row is never kept, because new code may just have deleted it.
+  // Only ON CONFLICT looks past the snapshot, and every other write reaches the one in kCopy. After a change of the
+  // key, the row violates its foreign key, which is checked after the conflict.
   constexpr std::string_view kDetection =
-      R"(  IF TG_OP = 'UPDATE' AND current_setting('transaction_isolation') <> 'read committed' THEN
+      R"(  IF (syzygy_moved OR syzygy_written AND num_nonnulls({new_parent_values}) = 0)
+      AND current_setting('transaction_isolation') <> 'read committed'
+      AND current_setting({copying}, true) IS DISTINCT FROM 'child is gone' THEN
     BEGIN
       PERFORM set_config({copying}, 'on', true);
       INSERT INTO {child} ({child_key}, {child_values}) SELECT {old_parent_key}, {old_parent_values}
         WHERE NOT EXISTS (SELECT FROM {child} AS c WHERE ({c_key}) = ({old_parent_key}))
         ON CONFLICT ({child_key}) DO NOTHING;
-      RAISE EXCEPTION 'roll back this block';
-    EXCEPTION WHEN raise_exception OR integrity_constraint_violation THEN NULL;
+      RAISE SQLSTATE 'SZ001';  -- rolls back this block
+    EXCEPTION WHEN SQLSTATE 'SZ001' OR foreign_key_violation THEN NULL;
     END;
   END IF;
 )";
@@ -60,7 +63,7 @@ bool only_touches(const Backfill& backfill) {
 }
 
 // FOR SHARE waits for a writer of the parent and reads its values, and makes the next writer's trigger find the child.
-// The signal keeps the child's trigger from copying the values back.
+// The setting keeps the child's trigger from copying the values back.
 std::optional<FillStatement> child_insert(const Backfill& backfill, std::string_view function_body) {
   const auto found = match_sql(function_body, copy_to_child_body(HiddenChild::kDetected));
   if (!found || !backfill.where.contains(found->at("filling"))) return std::nullopt;
@@ -72,7 +75,7 @@ std::optional<FillStatement> child_insert(const Backfill& backfill, std::string_
       .after = fmt::format(
           " FOR SHARE) AS p WHERE (SELECT set_config({}, 'on', true)) <> '' ON CONFLICT ({}) DO UPDATE SET {}",
           part.at("copying"), part.at("child_key"), part.at("take_excluded")),
-      .updates = false};
+      .updates_table = false};
 }
 
 }  // namespace syzygy::migration

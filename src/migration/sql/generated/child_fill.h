@@ -15,7 +15,8 @@
 namespace syzygy::migration {
 
 // A REPEATABLE READ transaction cannot see a child that was inserted after its snapshot, and would leave the old value
-// there when it clears the parent's. A rewritten parent makes it fail instead; after the INSERT, the function must.
+// there when it clears the parent's. It must get a serialization failure instead. PostgreSQL raises that if the
+// backfill has rewritten the parent, and otherwise the function has to.
 enum class HiddenChild : std::uint8_t { kIgnored, kDetected };
 
 // Only a function with HiddenChild::kDetected contains this.
@@ -28,7 +29,7 @@ std::string copy_to_child_body(HiddenChild hidden);
 struct FillStatement {
   std::string before;
   std::string after = {};
-  bool updates = true;  // the backfill's table
+  bool updates_table = true;
 
   [[nodiscard]] std::string where(const std::string& condition) const { return before + " WHERE " + condition + after; }
 };
