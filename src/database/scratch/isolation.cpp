@@ -35,7 +35,8 @@ begin
   for f in select oid::regprocedure as signature, proname, pg_get_function_result(oid) as result,
                   -- PL/pgSQL does not allow an input and an output of the same name.
                   regexp_replace(pg_get_function_arguments(oid), '^(\w+ )(.*OUT )\1', '\1\2the_\1') as arguments
-           from pg_catalog.pg_proc where oid < 16384 and proname ~ ('^(lo_export|pg_(cancel|terminate)_backend|' ||
+           from pg_catalog.pg_proc where oid < 16384 and proname ~ '^(lo|pg)_'  -- the long pattern is slow
+             and proname ~ ('^(lo_export|pg_(cancel|terminate)_backend|' ||
              'pg_(promote|reload_conf|rotate_logfile|switch_wal|create_restore_point)|pg_stat_reset.*|' ||
              'pg_(create|copy|drop)_.*replication_slot|pg_replication_slot_advance|pg_logical_slot_get_.*|' ||
              'pg_replication_origin_advance|pg_(start_backup|backup_start))$')
