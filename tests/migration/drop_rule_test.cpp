@@ -375,12 +375,23 @@ TEST(DropRule, AsksIfANewTriggerOnlyWritesIntoWhatIsDropped) {
   EXPECT_EQ(asked({kDropOfFax}, {back}), "");
 }
 
+TEST(DropRule, AConditionalAdditionReplacesWhatACascadeHasDropped) {
+  const std::string archive = "CREATE SCHEMA IF NOT EXISTS archive; CREATE TABLE IF NOT EXISTS archive.faxes (id int)";
+  const std::string feeling = "ALTER TABLE users ADD IF NOT EXISTS feeling text";
+  const Files replaced{post("DROP SCHEMA archive CASCADE; " + archive), post("DROP TYPE mood CASCADE; " + feeling)};
+  EXPECT_THAT(asked({replaced[0]}, {archive}), HasSubstr("drops table archive.faxes"));
+  EXPECT_THAT(asked({replaced[1]}), HasSubstr("drops column feeling"));
+  EXPECT_EQ(asked({archive, feeling, kDropOfFax, post("DROP TABLE notes")}, {archive, replaced[0], replaced[1]}), "");
+}
+
 TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {
   const std::string fill = "UPDATE users SET phone = fax";
   const std::string forward = trigger("copy", "BEFORE INSERT OR UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;");
   const std::string stop = "DROP TRIGGER copy ON users";
   EXPECT_THAT(asked({kDropOfFax}, {pre(fill)}), HasSubstr("102.sql:2 copied it to column phone"));
   EXPECT_THAT(asked({kDropOfFax}, {pre(fill), "ALTER TABLE users RENAME phone TO mobile"}), HasSubstr("column mobile"));
+  EXPECT_THAT(asked({kDropOfFax}, {pre("DO $$ BEGIN EXECUTE format('%s', '" + fill + "'); END $$")}),
+              HasSubstr("copied it to column phone"));
   EXPECT_THAT(asked({kDropOfFax}, {forward, pre(fill), pre(stop)}), HasSubstr("ended with an earlier release"));
   for (const std::string& copy : {pre(fill), post(fill), pre("UPDATE users SET fax = fax")})
     EXPECT_THAT(asked({kDropOfFax}, {forward, copy, post(stop)}), HasSubstr("ended with an earlier release")) << copy;

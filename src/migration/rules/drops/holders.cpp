@@ -90,6 +90,7 @@ Reading Holders::resolve(const NamesRead& names, std::optional<HolderId> own, st
 
 HolderId Holders::add_table(const ObjectName& name, const Site& site) {
   forget(table(name));
+  vacant_tables_.erase(folded(name));
   const HolderId id = table(name);
   holders_[id].added = site;
   return id;
@@ -97,6 +98,7 @@ HolderId Holders::add_table(const ObjectName& name, const Site& site) {
 
 HolderId Holders::add_column(HolderId table, const std::string& name, const Site& site) {
   columns_.erase({table, folded(name)});
+  vacant_columns_.erase({table, folded(name)});
   const HolderId id = column(table, name);
   holders_[id].added = site;
   return id;
@@ -116,18 +118,26 @@ void Holders::rename(HolderId table, const ObjectName& name) {
   forget(table);
   const ObjectName key = folded(name);
   tables_[key.name][key.schema] = table;
+  vacant_tables_.erase(key);
   holders_[table].name = {ObjectKind::kTable, name.schema, name.name};
 }
 
 void Holders::rename(HolderId column, const std::string& name) {
   forget(column);
   columns_[{holders_[column].table, folded(name)}] = column;
+  vacant_columns_.erase({holders_[column].table, folded(name)});
   holders_[column].column = name;
 }
 
 void Holders::drop(HolderId id, const Site& site) {
   forget(id);
-  holders_[id].dropped = site;
+  Holder& holder = holders_[id];
+  holder.dropped = site;
+  if (holder.table == id) {
+    vacant_tables_.insert(folded(holder.name));
+  } else {
+    vacant_columns_.emplace(holder.table, folded(holder.column));
+  }
 }
 
 void Holders::replace(HolderId dropped, HolderId copy, const Site& site) {
@@ -135,6 +145,7 @@ void Holders::replace(HolderId dropped, HolderId copy, const Site& site) {
   holders_[copy].became = dropped;
   holders_[dropped].dropped.reset();
   columns_[{holders_[dropped].table, holders_[dropped].column}] = dropped;
+  vacant_columns_.erase({holders_[dropped].table, holders_[dropped].column});
 }
 
 }  // namespace syzygy::migration::drop_rule

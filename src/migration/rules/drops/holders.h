@@ -26,6 +26,11 @@ class Holders {
   [[nodiscard]] std::vector<HolderId> tables() const;
   // Nullptr unless all of its columns are known.
   [[nodiscard]] const KnownTable* known(HolderId table) const;
+  // Whether it was dropped, and nothing has taken its name. The schema still lists what a CASCADE has dropped.
+  [[nodiscard]] bool is_vacant(const ObjectName& table) const { return vacant_tables_.contains(folded(table)); }
+  [[nodiscard]] bool is_vacant(HolderId table, const std::string& column) const {
+    return vacant_columns_.contains({table, folded(column)});
+  }
   // `own` is the table of a trigger, whose rows the code reads without naming it.
   Reading resolve(const NamesRead& names, std::optional<HolderId> own, std::size_t order);
 
@@ -48,6 +53,8 @@ class Holders {
   std::vector<Holder>& holders_;
   std::map<std::string, std::map<std::string, HolderId>> tables_;  // by name, then by schema
   std::map<std::pair<HolderId, std::string>, HolderId> columns_;
+  std::set<ObjectName> vacant_tables_;
+  std::set<std::pair<HolderId, std::string>> vacant_columns_;
 };
 
 }  // namespace syzygy::migration::drop_rule

@@ -233,7 +233,7 @@ class ActionTracer final : public Tracer {
   }
 
   void create_table(const Action& action) {
-    if (action.if_exists && schema_.exists(action.object)) return;
+    if (action.if_exists && schema_.exists(action.object) && !holders_.is_vacant(action.object)) return;
     const HolderId id = holders_.add_table(action.object, site_);
     holder(id).is_temporary = action.temporary;
     handovers_.take_name(id);
@@ -244,8 +244,11 @@ class ActionTracer final : public Tracer {
   }
 
   void add_column(const Action& action) {
-    if (action.if_exists && schema_.column(action.object, action.part) != nullptr) return;
-    const HolderId id = holders_.add_column(holders_.table(action.object), action.part, site_);
+    const HolderId table = holders_.table(action.object);
+    if (action.if_exists && schema_.column(action.object, action.part) != nullptr &&
+        !holders_.is_vacant(table, action.part))
+      return;
+    const HolderId id = holders_.add_column(table, action.part, site_);
     holder(id).is_generated = action.get<op::AddColumn>().generated;
     if (in_release()) holder(id).addition = std::make_shared<Action>(action);
   }
@@ -468,6 +471,8 @@ class ActionTracer final : public Tracer {
     } else if (in_release()) {
       trace_.unread.push_back(site_);
       if (action.is<op::HiddenCode>() && code().has_drop_in_string) note_dynamic_drop(action);
+    } else if (action.is<op::HiddenCode>()) {
+      code();  // so that end_statement() traces the writes in its strings
     }
   }
 
