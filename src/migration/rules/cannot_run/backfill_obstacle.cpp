@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/join.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/table_indexes.h"
@@ -37,7 +38,14 @@ BatchedTable batched_table(const Subject& subject, const ObjectName& name, const
   return facts;
 }
 
-// Views are not followed, because the schema does not keep their text.
+// The schema keeps only the relations that a view reads, and not its text. Empty for a table or a materialized view.
+std::string outline_of_view(const Schema& schema, const ObjectName& relation) {
+  const ObjectName view{ObjectKind::kView, relation.schema, relation.name};
+  const auto* const read = schema.read_by(view);
+  if (read == nullptr || schema.kind_of(view) != ObjectKind::kView) return {};
+  return "SELECT 1 FROM " + join_text(*read, ", ", [](const ObjectName& one) { return sql_name(one); });
+}
+
 std::string obstacle_in_definitions(const Subject& subject, const BatchedStatement& statement,
                                     const BatchedTable& facts) {
   DefinitionCheck check(subject.dialect, statement, facts);
@@ -46,7 +54,8 @@ std::string obstacle_in_definitions(const Subject& subject, const BatchedStateme
     std::vector<UsedDefinition> used;
     for (const ObjectName& relation : names.relations) {
       const bool is_target = same_object({ObjectKind::kTable, relation.schema, relation.name}, statement.table);
-      used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation});
+      used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation,
+                      outline_of_view(subject.schema, relation)});
     }
     for (const std::string& function : names.functions)
       used.push_back({function, UsedDefinition::Kind::kFunction, subject.triggers.body_of(function)});
@@ -95,8 +104,14 @@ const Rule kBackfillObstacle{
     .safe =
         "Do what the message says. If that leaves a plain statement that is too slow, run it from a script, for one "
         "range of rows at a time.",
-    .fires = {{.sql = "-- syzygy:backfill\nUPDATE customers SET id = id + 1000000"}},
-    .silent = {{.sql = "-- syzygy:backfill\nUPDATE customers SET name = upper(name)"}},
+    .fires =
+        {{.sql = "-- syzygy:backfill\nUPDATE customers SET id = id + 1000000"},
+         {.sql = "-- syzygy:backfill\nUPDATE customers SET name = upper(n.name) FROM names n WHERE n.id = customers.id",
+          .before = "CREATE VIEW names AS SELECT id, name FROM customers"}},
+    .silent =
+        {{.sql = "-- syzygy:backfill\nUPDATE customers SET name = upper(name)"},
+         {.sql = "-- syzygy:backfill\nUPDATE customers SET name = upper(n.name) FROM names n WHERE n.id = customers.id",
+          .before = "CREATE MATERIALIZED VIEW names AS SELECT id, name FROM customers"}},
     .check = check_backfill_obstacle,
 };
 

@@ -229,6 +229,7 @@ class File {
         witness(action, outer, i, &action == &outer ? classified(action, i) : ClassifiedAction{});
         schema.apply(action);
       });
+      schema.note_readers(analyses_[i]);
     }
   }
 
