@@ -20,7 +20,8 @@ class Charts:
     def __init__(self, kubeconfig: str = os.devnull) -> None:
         self.scratch = ScratchDirectory("charts")
         self.path = os.path.join(self.scratch.path, "deploy", "helm")
-        self.env = {"PATH": os.environ["PATH"], "HOME": self.scratch.path, "KUBECONFIG": kubeconfig}
+        # By default, helm spends much of its short life collecting garbage.
+        self.env = {"PATH": os.environ["PATH"], "HOME": self.scratch.path, "KUBECONFIG": kubeconfig, "GOGC": "800"}
         shutil.copytree(os.path.join(ROOT, "deploy", "helm"), self.path)
         self.helm("dependency", "update", "example")
 
@@ -36,7 +37,7 @@ class Charts:
         return self.helm("template", name, chart, *(["--set", settings] if settings else []), values=values)
 
     def render(self, name: str, chart: str, settings: str = "", values: Manifest | None = None) -> list[Manifest]:
-        return [document for document in yaml.safe_load_all(self.text(name, chart, settings, values)) if document]
+        return [document for document in yaml.load_all(self.text(name, chart, settings, values), yaml.CSafeLoader) if document]
 
 
 def of_kind(manifests: list[Manifest], kind: str) -> Manifest:
