@@ -26,6 +26,10 @@ class DropTest(unittest.TestCase):
         self.assertFalse(violations, "\n" + "\n".join(violations))
         self.assertFalse(asks_too_often(results), f"SYZYGY_SEED={SEED}\n{summary(results)}")
 
+    def test_no_fix_advises_a_backfill_through_a_view_or_a_second_reverse(self):
+        seed = 70131
+        self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [243, 361]) if outcome.violation], [])
+
 
 class LedgerTest(unittest.TestCase):
     """The oracle can fail: each release has a declaration that is not true."""

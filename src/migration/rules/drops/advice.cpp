@@ -220,7 +220,9 @@ class Wording {
     if (!fills_new_column || copy.by_trigger || copy.is_uncertain || !std::ranges::all_of(copy.all.named, is_of_row))
       return;
     if (origin_of(dialect_, run.script->text) != FileOrigin::kAuthor) {
-      if (std::ranges::any_of(doubt_.copies, &Flow::by_trigger, &Copy::flow)) write_one_way_copy(question);
+      if (std::ranges::any_of(doubt_.copies, &Flow::by_trigger, &Copy::flow) &&
+          std::ranges::none_of(doubt_.copies, &Copy::is_copied_back))
+        write_one_way_copy(question);
     } else if (target.added->run == copy.site.run) {
       question.fill = run.migration;
       question.split_has_recipe = run.migration == question.migration;
