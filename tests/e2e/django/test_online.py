@@ -299,6 +299,13 @@ class WritingTest(OnlineTest):
         self.manage("migrate", "shop", "0002")
         self.assertEqual(self.shop.query(f"SELECT note, size {first}"), [("7", 14), ("2", 4), ("3", 6)])
 
+    def test_a_move_to_another_model_is_told_to_take_three_releases(self):
+        fields = '[("order", models.OneToOneField("Order", models.CASCADE, primary_key=True)), ("text", models.TextField(null=True))]'
+        copy = 'migrations.RunSQL("INSERT INTO shop_memo (order_id, text) SELECT id, note FROM shop_order")'
+        remove = 'migrations.RemoveField("Order", "note")'
+        self.shop.step("0002_change", f'migrations.CreateModel("Memo", {fields}), {copy}, {remove}', "0001_initial")
+        self.assertIn("take three releases", self.manage("syzygysplit", "shop.0002", code=65))
+
     def test_what_cannot_be_converted_is_left_unchanged(self) -> None:
         self.shop.step("0003_later", 'migrations.RemoveField("Order", "remark")', "0002_change")
         for operations, message in (

@@ -103,7 +103,7 @@ class Django(Project):
 
     def _split(self, name: str) -> None:
         command = f"{_MANAGE} syzygysplit shop.{name}"
-        while (outcome := self.checkout.run(command)).code != 0:
+        while (outcome := self.checkout.run(command)).code != 0 or "cannot ship yet" in outcome.output:
             answer = next((one for one in self._answers if subject_of(one) in outcome.output and subject_of(one) not in self._given), None)
             if not answer:
                 raise Refused(outcome.output)

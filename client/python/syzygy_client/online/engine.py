@@ -20,6 +20,10 @@ _STEPS = "0002_change.steps"
 class Refused(Exception):
     """There are no steps for this SQL."""
 
+    def __init__(self, message: str, is_about_copy: bool = False) -> None:
+        super().__init__(message)
+        self.is_about_copy = is_about_copy  # that would lose writes
+
 
 class SqlFile(NamedTuple):
     text: str
@@ -72,7 +76,7 @@ class Engine:
                     break
                 flags += sorted(asked)
             if done.returncode == EXIT_PLAN:
-                raise Refused(reworded(done.stderr, sql, self._command))
+                raise Refused(reworded(done.stderr, sql, self._command), "[copy-loses-writes]" in done.stderr)
             if done.returncode:
                 raise Failed(done.stderr.strip() or f"{self._program} exited with code {done.returncode}")
             plan = self._json(["plan", "."], directory, (0, EXIT_PLAN))

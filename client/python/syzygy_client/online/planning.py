@@ -171,7 +171,11 @@ class Planner:
             except Refused as refusal:
                 refusals.append(refusal)
         if _DROP.search(up) and _DECLARATION not in up:
-            split = self._split(schema, _DROP.sub(_DECLARATION, up), down, answers, bridges)
+            try:
+                split = self._split(schema, _DROP.sub(_DECLARATION, up), down, answers, bridges)
+            except Refused as obstacle:
+                # Advice that only removes that obstacle would lead to the loss.
+                raise (refusals[-1] if refusals[-1].is_about_copy else obstacle) from None
             if not any(copies_back(file.text) for file in split.files):  # such steps count as proof that nothing is lost
                 return split._replace(files=[file._replace(text=file.text.replace(_DECLARATION, "")) for file in split.files])
         raise refusals[-1]
