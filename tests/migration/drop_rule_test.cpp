@@ -384,6 +384,14 @@ TEST(DropRule, AConditionalAdditionReplacesWhatACascadeHasDropped) {
   EXPECT_EQ(asked({archive, feeling, kDropOfFax, post("DROP TABLE notes")}, {archive, replaced[0], replaced[1]}), "");
 }
 
+TEST(DropRule, AcceptingADynamicDropDoesNotAcceptALossyCopy) {
+  const std::string drop = post(
+      "-- syzygy:ignore dropped-data because it is unused\nDO $$ BEGIN EXECUTE format('%s', 'ALTER TABLE users DROP "
+      "COLUMN fax'); END $$");
+  EXPECT_EQ(asked({drop}), "");
+  EXPECT_THAT(asked({pre("UPDATE users SET phone = fax"), drop}), HasSubstr("No triggers keep both current"));
+}
+
 TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {
   const std::string fill = "UPDATE users SET phone = fax";
   const std::string forward = trigger("copy", "BEFORE INSERT OR UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;");

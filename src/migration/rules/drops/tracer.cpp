@@ -26,6 +26,19 @@ bool stores_query(const Action& action) {
   return action.is<op::CreateTable>() && action.is<op::Query>() && (query == nullptr || !query->no_data);
 }
 
+std::vector<Action> actions_in_strings(std::string_view block) {
+  std::vector<Action> actions;
+  for (const std::string& body : string_values(Dialect::kPostgres, block)) {
+    for (const std::string& text : string_values(Dialect::kPostgres, body)) {
+      for (const Statement& one : split_statements(Dialect::kPostgres, text, "").value_or(std::vector<Statement>{})) {
+        const Analysis analysis = analyze_statement(Dialect::kPostgres, one.text);
+        actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
+      }
+    }
+  }
+  return actions;
+}
+
 class ActionTracer final : public Tracer {
  public:
   ActionTracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace)
@@ -376,6 +389,16 @@ class ActionTracer final : public Tracer {
     if (in_release()) trace_.removals.push_back({Removal::Kind::kDynamicDrop, site_, action});
   }
 
+  // What a string of the block drops, should it be executed.
+  void note_drops_in_strings(std::string_view block, const Action& dynamic) {
+    for (const Action& action : actions_in_strings(block)) {
+      if (action.object.kind != ObjectKind::kTable || !schema_.exists(action.object)) continue;
+      const HolderId table = holders_.table(action.object);
+      if (action.is<op::Drop>()) remove(Removal::Kind::kDrop, table, dynamic);
+      if (action.is<op::DropColumn>()) remove(Removal::Kind::kDrop, holders_.column(table, action.part), dynamic);
+    }
+  }
+
   void remove(Removal::Kind kind, HolderId id, const Action& action, bool is_uncopied = false) {
     if (!in_release() || trace_.is_new(id) || holder(id).is_generated) return;
     Removal removal{.kind = kind, .site = site_, .action = action, .holder = id, .is_uncopied = is_uncopied};
@@ -470,7 +493,10 @@ class ActionTracer final : public Tracer {
       for (const Action& inner : *body) visit(inner, depth + 1);
     } else if (in_release()) {
       trace_.unread.push_back(site_);
-      if (action.is<op::HiddenCode>() && code().has_drop_in_string) note_dynamic_drop(action);
+      if (action.is<op::HiddenCode>() && code().has_drop_in_string) {
+        note_dynamic_drop(action);
+        note_drops_in_strings(statements_[*statement_].text, action);
+      }
     } else if (action.is<op::HiddenCode>()) {
       code();  // so that end_statement() traces the writes in its strings
     }
