@@ -12,13 +12,14 @@ _PHRASES = {
     r"miss\w+ (what )?old code|old code inserts afterwards": Writers.OLD,
     r"new code has written|overwrite new code's values": Writers.NEW,
 }
+_IN_USE = r"new code has written|whose rows old or new code may depend on"
 
 
 def stated_losses(change: Change, verdict: Verdict, is_together: bool) -> Writers:
     answers = [one for one in verdict.draft.answers if change.owner in one.problem.text]
     if change.is_in_place:
         return _of_data_change(change, answers, verdict)
-    if change.schedule is Schedule.IN_PARTS and any("new code has written" in one.problem.text for one in answers):
+    if change.schedule is Schedule.IN_PARTS and any(re.search(_IN_USE, one.problem.text) for one in answers):
         return Writers.ALL  # Syzygy has asked as for values in use, and the author means to change them
     # No stage accepts the loss of what is dropped, and only one comment accepts a copy that is deployed with its drop.
     comment = r"syzygy:ignore\S* " + "copy-loses-writes" * is_together
