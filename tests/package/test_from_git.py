@@ -79,24 +79,24 @@ class DjangoTest(FromGitTest):
         self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.directory}/venv/bin:{os.environ['PATH']}"))
 
     def create_project(self, http: str) -> None:
-        """A project with one migration and the settings that the client's README shows. $PARTY names the cluster."""
+        """A project with one migration and the settings that the client's README shows for regions that deploy together."""
         (django,) = re.findall(r"^Django==\S+", Path(ROOT, "tests/e2e/requirements.txt").read_text(), re.MULTILINE)
         self.shell(f"pip install {django} && django-admin startproject project . && python manage.py startapp shop")
         settings = code_block("client/python/README.md", "SYZYGY_STAGES = True ").replace("127.0.0.1:7410", http)
-        settings = settings.replace("...]", '"shop"]').replace('"eu-west"', 'os.environ["PARTY"]')
+        settings = re.sub(r'"(regions|hold)":.*', "", settings.replace("...]", '"shop"]'))
         with open(self.directory / "project/settings.py", "a") as file:
-            file.write("import os\n" + settings)
+            file.write(settings)
         (self.directory / "project/urls.py").write_text("urlpatterns = []\n")
         (self.directory / "shop/models.py").write_text("from django.db import models\nclass Order(models.Model): pass\n")
-        self.shell("python manage.py makemigrations shop", PARTY=PARTIES[0])
+        self.shell("python manage.py makemigrations shop")
 
     def test_three_clusters_migrate(self) -> None:
         self.shell(from_here(code_block("docs/install.md", "#subdirectory=")))
         http, grpc = self.start_daemon()
         self.create_project(http)
-        pipeline = code_block("client/python/README.md", "# before the deployment")
+        pipeline = "timeout 120 bash -ec " + shlex.quote(code_block("client/python/README.md", "# before the deployment"))
         with ThreadPoolExecutor(len(PARTIES)) as pool:
-            outputs = list(pool.map(lambda party: self.shell(f"timeout 120 bash -ec {shlex.quote(pipeline)}", PARTY=party), PARTIES))
+            outputs = list(pool.map(lambda party: self.shell(pipeline, SYZYGY_REGION=party, SYZYGY_RELEASE="v1"), PARTIES))
         self.assertEqual(sum("Applying shop.0001_initial" in output for output in outputs), 1, outputs)
         with closing(sqlite3.connect(self.directory / "db.sqlite3")) as database:
             self.assertEqual(database.execute("SELECT app, name FROM django_migrations").fetchall(), [("shop", "0001_initial")])
