@@ -171,8 +171,8 @@ TEST(DropRule, AsksAboutEveryWayToReadADroppedColumn) {
            "CREATE TEMP TABLE t AS SELECT id, fax AS n FROM users; INSERT INTO contacts SELECT id, n FROM t",
            ("ALTER TABLE users ADD t text; UPDATE users SET t = fax; UPDATE users SET phone = t; "
             "ALTER TABLE users DROP t"),
-           "DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM users LOOP INSERT INTO contacts VALUES (r.id, r.fax); "
-           "END LOOP; END $$",
+           ("DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM users LOOP "
+            "INSERT INTO contacts VALUES (r.id, r.fax); END LOOP; END $$"),
            "DO $$ DECLARE v text; BEGIN SELECT fax INTO v FROM users; UPDATE contacts SET number = v; END $$",
            "DO $$ BEGIN EXECUTE 'UPDATE users ' || 'SET phone = fax'; END $$",
            "CREATE PROCEDURE p() LANGUAGE sql AS 'UPDATE users SET phone = fax'; CALL p()",
@@ -384,12 +384,54 @@ TEST(DropRule, AConditionalAdditionReplacesWhatACascadeHasDropped) {
   EXPECT_EQ(asked({archive, feeling, kDropOfFax, post("DROP TABLE notes")}, {archive, replaced[0], replaced[1]}), "");
 }
 
+std::string executed(const std::string& expression) { return "DO $$ BEGIN EXECUTE " + expression + "; END $$"; }
+
 TEST(DropRule, AcceptingADynamicDropDoesNotAcceptALossyCopy) {
-  const std::string drop = post(
-      "-- syzygy:ignore dropped-data because it is unused\nDO $$ BEGIN EXECUTE format('%s', 'ALTER TABLE users DROP "
-      "COLUMN fax'); END $$");
-  EXPECT_EQ(asked({drop}), "");
-  EXPECT_THAT(asked({pre("UPDATE users SET phone = fax"), drop}), HasSubstr("No triggers keep both current"));
+  const std::string copy = pre("UPDATE users SET phone = fax");
+  const std::string procedure =
+      "CREATE PROCEDURE clean() LANGUAGE plpgsql AS $$ BEGIN EXECUTE format('ALTER TABLE users DROP %I', 'fax'); END "
+      "$$";
+  for (const std::string& sql :
+       {executed("format('%s', 'ALTER TABLE users DROP fax')"),
+        executed("format('ALTER TABLE %2$I DROP COLUMN %1$I', 'fax', 'users')"),
+        executed("format('ALTER TABLE %I.users DROP COLUMN fax', current_schema())"),
+        executed("'ALTER TABLE users DROP COLUMN ' || quote_ident('fax')"), std::string("CALL clean()")}) {
+    const std::string drop = post("-- syzygy:ignore dropped-data because it is unused\n" + sql);
+    EXPECT_EQ(asked({drop}, {procedure}), "") << sql;
+    EXPECT_THAT(asked({copy, drop}, {procedure}), HasSubstr("No triggers keep both current")) << sql;
+    EXPECT_THAT(asked({drop}, {procedure, copy}), HasSubstr("copied it to column phone")) << sql;
+  }
+}
+
+TEST(DropRule, AcceptingALossyCopyDoesNotAcceptOtherDynamicDrops) {
+  const std::string copy = pre("UPDATE users SET phone = fax");
+  const std::string drop = "-- syzygy:ignore copy-loses-writes because fax is constant\n" +
+                           executed("format('ALTER TABLE users DROP fax; DROP TABLE %I', current_user)");
+  EXPECT_EQ(asked({copy, post(drop)}), "may drop tables or columns that it does not name");
+  EXPECT_EQ(asked({copy, post("-- syzygy:ignore dropped-data because they are unused\n" + drop)}), "");
+}
+
+TEST(DropRule, ADynamicDropIsAskedAboutItsCopyFirst) {
+  EXPECT_THAT(
+      asked({post(executed("format('ALTER TABLE users DROP %I', 'fax')"))}, {pre("UPDATE users SET phone = fax")}),
+      HasSubstr("copied it to column phone"));
+}
+
+TEST(DropRule, ReadsTheArgumentsOfAnEarlierDynamicUpdate) {
+  const auto after = [](const std::string& expression) { return asked({kDropOfFax}, {pre(executed(expression))}); };
+  for (const char* copy : {"format('UPDATE %I SET %I = %s', 'users', 'phone', 'fax')",
+                           "format('UPDATE %I.users SET phone = fax', current_schema())",
+                           "'UPDATE ' || quote_ident(current_schema()) || '.users SET phone = fax'"})
+    EXPECT_THAT(after(copy), HasSubstr("copied it to column phone")) << copy;
+  EXPECT_EQ(after("format('UPDATE users SET %1$I = trim(%1$I)', 'fax')"), "");
+  EXPECT_THAT(after("format('UPDATE users SET %I = %I', current_user, 'fax')"), HasSubstr("may have copied it"));
+}
+
+TEST(DropRule, AColumnMayOutliveAGuardedDrop) {
+  const std::string guarded =
+      "DO $$ BEGIN IF NOT EXISTS (SELECT FROM users) THEN ALTER TABLE users DROP fax; END IF; END $$";
+  EXPECT_THAT(asked({pre("UPDATE users SET phone = fax"), kDropOfFax}, {post(guarded)}),
+              HasSubstr("No triggers keep both current"));
 }
 
 TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {

@@ -8,6 +8,7 @@
 #include "base/join.h"
 #include "migration/sql/analysis_cache.h"
 #include "migration/sql/builtins.h"
+#include "migration/sql/dynamic_sql.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
 #include "migration/sql/tokens.h"
@@ -291,11 +292,15 @@ class DataStatementReader {
 bool spells_drop(Dialect dialect, std::string_view text) {
   const TokenList tokens(dialect, text);
   const bool cascades = find_keyword(dialect, text, "CASCADE") != std::string_view::npos;
+  bool alters_table = false;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
+    alters_table = (alters_table && tokens[i].text != ";") || (tokens[i].is("ALTER") && tokens[i + 1].is("TABLE"));
     if (!tokens.is_any(i, {"DROP"})) continue;
     if (cascades && tokens.is_any(i + 1, {"TYPE", "DOMAIN"})) return true;
     const bool names_later = i > 0 && (i + 1 == tokens.size() || tokens[i + 1].text == "%");  // ALTER TABLE t DROP %I
-    if (names_later || tokens.is_any(i + 1, {"TABLE", "COLUMN", "SCHEMA"})) return true;
+    const bool omits_keyword = alters_table && tokens.is_name(i + 1) &&
+                               !tokens.is_any(i + 1, {"CONSTRAINT", "DEFAULT", "NOT", "IDENTITY", "EXPRESSION"});
+    if (names_later || omits_keyword || tokens.is_any(i + 1, {"TABLE", "COLUMN", "SCHEMA"})) return true;
   }
   return false;
 }
@@ -349,11 +354,12 @@ class CodeReader {
     } else if (executes_strings_) {
       const std::size_t executes = range_.find(range_.begin, {"EXECUTE"});
       const std::vector<std::string> parts = strings_from(executes);
-      if (parts.size() > 1) read_nested(join_text(parts, ""));
+      const std::vector<std::string> built = strings_built_by(range_.text(range_.begin, range_.end));
+      if (parts.size() > 1 && built.size() > 1) read_nested(join_text(parts, ""));  // as concat() would
       // Any string may be a statement, which a variable or format() passes on.
-      for (const std::string& text : strings_from(range_.begin)) {
+      for (const std::string& text : built) {
         read_nested(text);
-        found_.has_drop_in_string = found_.has_drop_in_string || spells_drop(range_.dialect, text);
+        if (spells_drop(range_.dialect, text)) found_.dynamic_drops.insert(text);
       }
     }
   }
@@ -451,7 +457,7 @@ void RowWrites::add(const RowWrites& more) {
   writes.insert(writes.end(), more.writes.begin(), more.writes.end());
   shared.add(more.shared);
   old_fields.insert(more.old_fields.begin(), more.old_fields.end());
-  has_drop_in_string = has_drop_in_string || more.has_drop_in_string;
+  dynamic_drops.insert(more.dynamic_drops.begin(), more.dynamic_drops.end());
   definitions.insert(more.definitions.begin(), more.definitions.end());
 }
 

@@ -52,9 +52,9 @@ struct CodeDefinition {
 
 struct RowWrites {
   std::vector<RowWrite> writes;
-  NamesRead shared;                  // outside the writes, from where a variable can pass it to any of them
-  std::set<std::string> old_fields;  // likewise; as in RowWrite
-  bool has_drop_in_string = false;   // of a table or column, as dynamic SQL has
+  NamesRead shared;                     // outside the writes, from where a variable can pass it to any of them
+  std::set<std::string> old_fields;     // likewise; as in RowWrite
+  std::set<std::string> dynamic_drops;  // the strings that may drop a table or column, if they are executed
   std::map<ObjectName, CodeDefinition> definitions;  // of routines, views and triggers, without their schemas
 
   void add(const RowWrites& more);

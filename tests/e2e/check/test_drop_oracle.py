@@ -30,6 +30,10 @@ class DropTest(unittest.TestCase):
         seed = 70131
         self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [243, 361]) if outcome.violation], [])
 
+    def test_accepting_a_dynamic_drop_does_not_accept_an_incomplete_copy(self):
+        seed = 90417
+        self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [242]) if outcome.violation], [])
+
 
 class LedgerTest(unittest.TestCase):
     """The oracle can fail: each release has a declaration that is not true."""

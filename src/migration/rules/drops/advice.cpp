@@ -67,15 +67,7 @@ class Wording {
         question.is_specific = true;
         return;
       case Doubt::Kind::kCopiedEarlier:
-        question.answer = &kCopyLosesWrites;
-        question.problem = act() + ". " + there() + " copied it to " + other() +
-                           " before an earlier deployment, and missed what old code wrote afterwards";
-        question.question = "Does " + other() + " now have every value that was written to " + removed() + "?";
-        question.instead = edit_fix(
-            "find the rows in which the copy differs from its source, store whichever value was written last in the "
-            "copy, and drop the "
-            "source in a later release");
-        return;
+        return write_earlier_copy(question);
       case Doubt::Kind::kCopyEnded:
         return write_ended_copy(question);
       case Doubt::Kind::kHandedOver:
@@ -117,6 +109,19 @@ class Wording {
     const Run& run = trace_.runs[doubt_.site.run];
     const std::string& file = original_of(migrations_[run.migration]).up.path;
     return file == run.script->path ? file + ":" + std::to_string(doubt_.site.place.line) : file;
+  }
+
+  void write_earlier_copy(DropQuestion& question) const {
+    const bool is_guess = doubt_.other == holder(drop_.holder).table;  // as when dynamic SQL computes the name
+    question.answer = &kCopyLosesWrites;
+    question.problem = act() + ". " + there() +
+                       (is_guess ? " may have copied it within the table" : " copied it to " + other()) +
+                       " before an earlier deployment, and missed what old code wrote afterwards";
+    question.question = "Does " + (is_guess ? "any such copy" : other()) +
+                        " now have every value that was written to " + removed() + "?";
+    question.instead = edit_fix(
+        "find the rows in which the copy differs from its source, store whichever value was written last in the "
+        "copy, and drop the source in a later release");
   }
 
   void write_ended_copy(DropQuestion& question) const {
@@ -194,8 +199,11 @@ class Wording {
 
   void write_copy(DropQuestion& question) const {
     question.answer = &kCopyLosesWrites;
-    question.problem = act() + ", which " + there() + " reads to write " + other() +
-                       ". No triggers keep both current, so a write during the rollout can be lost";
+    const auto is_two_way = [](const Copy& one) { return one.is_forwarded && one.is_copied_back; };
+    const char* gap = std::ranges::all_of(doubt_.copies, is_two_way) ? "The triggers may miss some rows"
+                                                                     : "No triggers keep both current";
+    question.problem = act() + ", which " + there() + " reads to write " + other() + ". " + gap +
+                       ", so a write during the rollout can be lost";
     question.question = "May writes to " + removed() + " or its copy be lost during the rollout?";
     const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
     question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);

@@ -40,9 +40,10 @@ std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
   // Removed: nothing reads it to write elsewhere, and nothing could take its place. Of values that are only deleted or
   // overwritten, the rule covers those that the release has copied.
   std::optional<Doubt> doubt = copy_by_release(drop);
-  // The question about dynamic SQL covers the dropped values, but not the writes that their copy misses.
-  if (drop.action.is<op::HiddenCode>() && (!doubt || doubt->lossy_copy == nullptr)) return std::nullopt;
-  if (is_handed_over) {
+  // The question about dynamic SQL covers the dropped values, but not what their copy misses.
+  if (drop.action.is<op::HiddenCode>() && !doubt) {
+    doubt = earlier_copy(drop);
+  } else if (is_handed_over) {
     if (!doubt) doubt.emplace().site = drop.site;
     doubt->kind = Doubt::Kind::kHandedOver;
   } else if (drop.kind == Removal::Kind::kDrop) {

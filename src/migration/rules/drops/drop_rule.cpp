@@ -92,10 +92,12 @@ class Questions {
       for (const Declaration& one : declarations) {
         if (name.empty() || mentions(one.reason, name)) (one.is_about_copy ? may_lose_writes : may_discard) = true;
       }
-      if (may_lose_writes || (may_discard && doubt.lossy_copy == nullptr)) continue;
+      // A comment about one copy does not cover whatever else dynamic SQL drops.
+      const bool is_unnamed = doubt.kind == Doubt::Kind::kUnknownObject;
+      if ((may_lose_writes && !is_unnamed) || (may_discard && doubt.lossy_copy == nullptr)) continue;
       if (may_discard && doubt.kind == Doubt::Kind::kPartlyCopied) doubt.kind = Doubt::Kind::kCopied;
       if (!name.empty()) append_item(dropping.names, ", ", name);
-      if (!declarations.empty()) {
+      if (!declarations.empty() && !is_unnamed) {
         dropping.remark = may_discard ? ". The drop's ignore comment accepts only that the source is discarded"
                                       : ". The reason of the ignore comment does not name " + dropping.names;
       }

@@ -82,7 +82,8 @@ Reading Holders::resolve(const NamesRead& names, std::optional<HolderId> own, st
   for (const HolderId id : tables) {
     const KnownTable* table = known(id);
     for (const std::string& name : names.columns) {
-      if (table == nullptr || table->column(name) != nullptr) reading.named.insert(column(id, name));
+      if (table == nullptr || table->column(name) != nullptr || guarded_drops_.contains({id, name}))
+        reading.named.insert(column(id, name));
     }
   }
   return reading;

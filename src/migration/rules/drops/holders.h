@@ -39,6 +39,8 @@ class Holders {
   void rename(HolderId table, const ObjectName& name);
   void rename(HolderId column, const std::string& name);
   void drop(HolderId id, const Site& site);
+  // A block may have skipped its drop of the column, so later statements can still read it.
+  void note_guarded_drop(HolderId table, const std::string& column) { guarded_drops_.emplace(table, column); }
   // Gives the name back to a dropped column, whose values `copy` has taken.
   void replace(HolderId dropped, HolderId copy, const Site& site);
 
@@ -55,6 +57,7 @@ class Holders {
   std::map<std::pair<HolderId, std::string>, HolderId> columns_;
   std::set<ObjectName> vacant_tables_;
   std::set<std::pair<HolderId, std::string>> vacant_columns_;
+  std::set<std::pair<HolderId, std::string>> guarded_drops_;
 };
 
 }  // namespace syzygy::migration::drop_rule

@@ -26,14 +26,12 @@ bool stores_query(const Action& action) {
   return action.is<op::CreateTable>() && action.is<op::Query>() && (query == nullptr || !query->no_data);
 }
 
-std::vector<Action> actions_in_strings(std::string_view block) {
+std::vector<Action> actions_in_strings(const std::set<std::string>& strings) {
   std::vector<Action> actions;
-  for (const std::string& body : string_values(Dialect::kPostgres, block)) {
-    for (const std::string& text : string_values(Dialect::kPostgres, body)) {
-      for (const Statement& one : split_statements(Dialect::kPostgres, text, "").value_or(std::vector<Statement>{})) {
-        const Analysis analysis = analyze_statement(Dialect::kPostgres, one.text);
-        actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
-      }
+  for (const std::string& text : strings) {
+    for (const Statement& one : split_statements(Dialect::kPostgres, text, "").value_or(std::vector<Statement>{})) {
+      const Analysis analysis = analyze_statement(Dialect::kPostgres, one.text);
+      actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
     }
   }
   return actions;
@@ -356,6 +354,7 @@ class ActionTracer final : public Tracer {
     // A block of split drops only its helpers, and a column whose converted copy takes its name.
     if (!of_split_) remove(Removal::Kind::kDrop, id, action);
     holders_.drop(id, site_);
+    if (!of_split_ && (in_body_ || analyses_[*statement_].is_block)) holders_.note_guarded_drop(table, action.part);
   }
 
   // The net effect of a rebuild does not show that it computes a column from one that it drops.
@@ -390,13 +389,16 @@ class ActionTracer final : public Tracer {
   }
 
   // What a string of the block drops, should it be executed.
-  void note_drops_in_strings(std::string_view block, const Action& dynamic) {
-    for (const Action& action : actions_in_strings(block)) {
-      if (action.object.kind != ObjectKind::kTable || !schema_.exists(action.object)) continue;
-      const HolderId table = holders_.table(action.object);
-      if (action.is<op::Drop>()) remove(Removal::Kind::kDrop, table, dynamic);
-      if (action.is<op::DropColumn>()) remove(Removal::Kind::kDrop, holders_.column(table, action.part), dynamic);
+  void note_drops_in_strings(const Action& dynamic) {
+    std::set<HolderId> dropped;
+    for (const Action& action : actions_in_strings(code().dynamic_drops)) {
+      if (action.object.kind != ObjectKind::kTable) continue;
+      for (const HolderId table : holders_.candidates(action.object)) {
+        if (action.is<op::Drop>()) dropped.insert(table);
+        if (action.is<op::DropColumn>()) dropped.insert(holders_.column(table, action.part));
+      }
     }
+    for (const HolderId id : dropped) remove(Removal::Kind::kDrop, id, dynamic);
   }
 
   void remove(Removal::Kind kind, HolderId id, const Action& action, bool is_uncopied = false) {
@@ -493,9 +495,9 @@ class ActionTracer final : public Tracer {
       for (const Action& inner : *body) visit(inner, depth + 1);
     } else if (in_release()) {
       trace_.unread.push_back(site_);
-      if (action.is<op::HiddenCode>() && code().has_drop_in_string) {
+      if (action.is<op::HiddenCode>() && !code().dynamic_drops.empty()) {
+        note_drops_in_strings(action);  // first, so that their more specific questions are shown
         note_dynamic_drop(action);
-        note_drops_in_strings(statements_[*statement_].text, action);
       }
     } else if (action.is<op::HiddenCode>()) {
       code();  // so that end_statement() traces the writes in its strings
