@@ -67,6 +67,18 @@ std::string said(const std::vector<std::string>& files, const VerdictOptions& op
   return text.empty() ? "ships" : text;
 }
 
+TEST(MarkerAdvice, StatesEachProblemThatHasNoQuestionOfItsOwn) {
+  std::vector<Objection> objections;
+  for (const char* problem : {"creates table a", "creates table b"}) {
+    Objection& one = objections.emplace_back();
+    one.answered_by_stage = true;
+    one.problem = problem;
+    one.question = kIsUnaffected;
+  }
+  EXPECT_THAT(marker_advice({{Stage::kPostDeploy, objections}}).notes,
+              testing::ElementsAre(HasSubstr("creates table a. Is"), HasSubstr("creates table b. Is")));
+}
+
 // The rule's objections to a release that follows the migration `earlier`. None of them may stop `migrate`.
 std::string objections_of(std::string_view rule, const std::string& earlier, const std::vector<std::string>& files) {
   std::vector<Migration> directory;

@@ -11,8 +11,8 @@ namespace syzygy::migration::recipes {
 namespace {
 
 std::vector<Fix> releases_for_view() {
-  return {stage_fix("if old code uses nothing that fails on a view, rename the table before the deployment, and give "
-                    "old code the view",
+  return {stage_fix("if old code uses nothing that fails on a view, rename the table before the deployment; "
+                    "old code gets the view",
                     Stage::kPreDeploy),
           stage_fix("if new code uses nothing that fails on a view, give new code the view, and rename the table after "
                     "the deployment",

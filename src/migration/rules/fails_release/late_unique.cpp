@@ -62,7 +62,7 @@ const Rule kLateUnique{
                           "-- syzygy:stage pre_deploy",
                .setting = AnsweringSetting::kNewConstraint,
                .needs_own_answer = true,
-               .if_no = "if new code uses ON CONFLICT on the key, or relies on the key to reject duplicates",
+               .if_no = "if new code needs the key for ON CONFLICT or to reject duplicates",
                .if_yes = "if new code works without the key, add the key after the deployment"},
     .when = When::kAfterDeployment,
     .sqlite = true,

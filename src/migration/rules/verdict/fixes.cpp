@@ -69,8 +69,10 @@ std::string with_stage(Stage stage, const Objection& objection) {
 void add_marker_questions(Stage stage, const std::vector<Objection>& objections, std::vector<std::string>& notes) {
   std::set<std::string> asked;
   for (const Objection& one : objections) {
-    if (asked.insert(one.question).second && asked.size() <= kMarkerQuestionsMax)
-      notes.push_back(with_stage(stage, one) + (is_later_question(one) ? "check then asks: " : "") + one.question);
+    const std::string question =
+        one.question == kIsUnaffected ? one.problem + ". Is all running code unaffected?" : one.question;
+    if (asked.insert(question).second && asked.size() <= kMarkerQuestionsMax)
+      notes.push_back(with_stage(stage, one) + (is_later_question(one) ? "check then asks: " : "") + question);
   }
   if (asked.size() > kMarkerQuestionsMax) notes.back() += " syzygy lint lists more.";
 }

@@ -9,6 +9,10 @@
 
 namespace syzygy::migration {
 
+// The question of a finding that has none of its own. It makes sense only after the problem.
+inline constexpr std::string_view kIsUnaffected =
+    "Is it certain that this problem affects neither old nor new code while both releases run?";
+
 // What a migration's objections would be in each stage.
 using ByStage = std::map<Stage, std::vector<Objection>>;
 

@@ -21,8 +21,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kSafeFormBytesMax = 500;
-constexpr std::string_view kIsUnaffected =
-    "Is it certain that this problem affects neither old nor new code while both releases run?";
 
 // A pending migration, or one of its steps.
 struct Judged {
