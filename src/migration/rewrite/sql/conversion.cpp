@@ -169,7 +169,11 @@ class ConversionAnalyzer {
       infer(child(node, "arg"));
       return kPlain;
     }
-    // Nothing says what it reads, unless it is CURRENT_DATE or a similar keyword.
+    return unsupported(kind);
+  }
+
+  // Nothing says what it reads, unless it is CURRENT_DATE or a similar keyword.
+  TypeGroup unsupported(std::string_view kind) {
     result_.varies = result_.varies || kind == "SQLValueFunction";
     result_.has_subquery = result_.has_subquery || kind != "SQLValueFunction";
     object_to(kind == "SQLValueFunction" ? "depends on the clock or the session"
