@@ -4,7 +4,7 @@ import os
 import re
 import unittest
 
-from tests.corpus.lengths import judge_lengths
+from tests.corpus.lengths import WORDS_MAX, words_in
 from tests.questions.examples import HERE, examples
 
 from ..support.manual import ROOT
@@ -48,7 +48,7 @@ class Questions(unittest.TestCase):
         self.assertEqual([fix for fix in answers if not re.match(r"(if|to) ", fix) or re.search(r"\b(it|if so|if not)\b", fix)], [])
 
     def test_no_question_exceeds_the_ceiling(self):
-        self.assertEqual(judge_lengths(list(self.printed.values()))[1], [])
+        self.assertEqual([one.text for one in self.printed.values() if words_in(one) > WORDS_MAX], [])
 
     def test_a_statement_that_fails_on_any_row_is_offered_no_comment(self):
         for name in ("required-column-in-check", "unfilled-column-in-check"):

@@ -140,6 +140,12 @@ class LengthTest(unittest.TestCase):
         self.assertEqual((figures[0], faults), ("words in 301 questions: median 120, maximum 150", []))
         self.assertRegex(*judge_lengths(self.question(151))[1], "^151 words exceed 150")
 
+    def test_code_to_copy_and_listed_questions_count_only_in_the_figures(self) -> None:
+        rest = ": syzygy split 2.sql --stage 1=pre_deploy\n  With pre_deploy, line 1: Why?"
+        figures, faults = judge_lengths(diagnostics_in(self.question(149)[0].text + rest))
+        self.assertEqual((figures[0], faults), ("words in 1 questions: median 159, maximum 159", []))
+        self.assertRegex(*judge_lengths(diagnostics_in(self.question(150)[0].text + rest))[1], "^151 words exceed 150")
+
 
 class Repository(unittest.TestCase):
     files = FILES
