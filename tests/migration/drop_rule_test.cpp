@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/join.h"
+#include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/source/markers.h"
 #include "tests/paths.h"
@@ -425,6 +426,29 @@ TEST(DropRule, ReadsTheArgumentsOfAnEarlierDynamicUpdate) {
     EXPECT_THAT(after(copy), HasSubstr("copied it to column phone")) << copy;
   EXPECT_EQ(after("format('UPDATE users SET %1$I = trim(%1$I)', 'fax')"), "");
   EXPECT_THAT(after("format('UPDATE users SET %I = %I', current_user, 'fax')"), HasSubstr("may have copied it"));
+}
+
+// Each release needs another part of what the tracer remembers.
+TEST(DropRule, AsksTheSameAfterACheckpoint) {
+  Files merged{kBase, pre("UPDATE contacts SET number = body FROM notes"),
+               pre("CREATE POLICY own ON contacts USING (true); CREATE TABLE pets (feeling mood);"
+                   "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.phone := NEW.fax; RETURN "
+                   "NEW; END $$;"
+                   "CREATE TRIGGER pass BEFORE UPDATE ON users FOR EACH ROW EXECUTE FUNCTION pass()")};
+  merged.resize(Checkpoints<Schema>::kInterval, "SELECT 1");
+  LintCheckpoints checkpoints;
+  for (const Files& release : std::vector<Files>{
+           {post("ALTER TABLE notes DROP body")},
+           {pre("UPDATE contacts SET number = fax_of(id)"), kDropOfFax},
+           {pre("UPDATE users SET active = true"), kDropOfFax},
+           {pre("ALTER TABLE contacts RENAME TO former; CREATE TABLE contacts (id int)")},
+           {pre("ALTER TABLE users ADD mood text; ALTER TABLE pets ADD mood text"), post("DROP TYPE mood CASCADE")}}) {
+    Project project(merged, release);  // a new copy of the history
+    const std::vector<std::string> expected = project.problems();
+    EXPECT_THAT(expected, testing::Not(IsEmpty())) << release.front();
+    project.options.checkpoints = &checkpoints;
+    EXPECT_EQ(project.problems(), expected);
+  }
 }
 
 TEST(DropRule, AColumnMayOutliveAGuardedDrop) {

@@ -29,6 +29,8 @@ const KnownTable* Schema::find_table(const ObjectName& name) const {
   return found != nullptr ? &found->second : nullptr;
 }
 
+const KnownTable* Schema::peek_table(const ObjectName& name) const { return tables_.peek(key_of(name)); }
+
 const KnownTable* Schema::table(const ObjectName& name) const {
   const KnownTable* found = find_table(name);
   return found != nullptr && found->whole ? found : nullptr;
@@ -103,6 +105,7 @@ std::vector<std::pair<const KnownTable*, const KnownColumn*>> Schema::columns_of
       if (has_type(one)) found.emplace_back(table, &one.second);
     }
   }
+  std::ranges::sort(found, {}, [](const auto& pair) { return std::tie(pair.first->name, pair.second->name); });
   return found;
 }
 

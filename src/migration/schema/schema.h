@@ -83,6 +83,8 @@ class Schema {
   [[nodiscard]] const KnownTable* table(const ObjectName& name) const;
   // Like table(), but also returns a table that is only partly known.
   [[nodiscard]] const KnownTable* find_table(const ObjectName& name) const;
+  // Like find_table(), but valid only until the next change. After share(), it is cheaper.
+  [[nodiscard]] const KnownTable* peek_table(const ObjectName& name) const;
   [[nodiscard]] const KnownColumn* column(const ObjectName& table, std::string_view column) const;
   [[nodiscard]] const KnownConstraint* constraint(const ObjectName& table, std::string_view name) const;
   [[nodiscard]] const KnownIndex* index(const ObjectName& name) const;

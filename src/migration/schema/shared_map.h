@@ -36,6 +36,13 @@ class SharedMap {
   // Nullptr if there is none.
   [[nodiscard]] Entry* find(const std::string& key) { return entry_of(key); }
   [[nodiscard]] const Entry* find(const std::string& key) const { return entry_of(key); }
+  // Copies nothing, so the value may miss later changes.
+  [[nodiscard]] const Value* peek(const std::string& key) const {
+    if (const auto own = own_.find(key); own != own_.end()) return &own->second;
+    if (!shared_ || taken_.contains(key)) return nullptr;
+    const auto found = shared_->find(key);
+    return found != shared_->end() ? found->second.get() : nullptr;
+  }
   [[nodiscard]] bool contains(const std::string& key) const { return with(key).contains(key); }
   Value& at(const std::string& key) { return with(key).at(key); }
   Value& operator[](const std::string& key) { return with(key)[key]; }

@@ -1,10 +1,11 @@
 // checkpoints.h - keeps states of a replay, for a command that replays nearly the same history many times.
 //
-// A state is reused only after the same scripts, so the directory may change between calls. Not thread-safe.
+// A state is reused only after the same scripts and steps, so the directory may change between calls. Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <list>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -39,14 +40,16 @@ class Checkpoints {
  private:
   struct Identity {
     explicit Identity(const Migration& one)
-        : content(one.up.content), stage(one.up.stage), can_run(!one.up.cannot_run) {}
+        : content(one.up.content), stage(one.up.stage), can_run(!one.up.cannot_run), steps_file(one.steps_file) {}
     [[nodiscard]] bool is_of(const Migration& one) const {
-      return content == one.up.content && stage == one.up.stage && can_run == !one.up.cannot_run;
+      return content == one.up.content && stage == one.up.stage && can_run == !one.up.cannot_run &&
+             steps_file == one.steps_file;
     }
 
     std::string content;
     std::optional<Stage> stage;
     bool can_run;
+    std::shared_ptr<const StepsFile> steps_file;  // the state may refer to it
   };
   struct Checkpoint {
     std::vector<Identity> scripts;

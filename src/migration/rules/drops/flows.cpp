@@ -111,7 +111,7 @@ void Flows::fire(const RowWrite& write, const Flow& cause) {
     const Flow next = std::move(causes.back());
     causes.pop_back();
     const HolderId table = trace_.holders[next.target].table;
-    for (const auto& [known, period] : periods_[table]) {
+    for (const auto& [known, period] : index_.periods[table]) {
       const Trigger& trigger = trace_.triggers[table][period];
       const bool is_enabled = !trigger.ended && known_.history()[known].fires_for_application();
       if (!is_enabled || trigger.of_split || !fires_on(trigger, next) || !fired.insert(known).second) continue;
@@ -136,7 +136,7 @@ void Flows::fire(const RowWrite& write, const Flow& cause) {
 
 // The functions of split copy whole rows into variables, but pass on only the columns that they name.
 RowWrites Flows::code_of(const CodeDefinition& trigger, bool of_split) {
-  RowWrites code = routines_.expanded(row_writes_of_body(dialect_, trigger.body));
+  RowWrites code = routines_.expanded(dialect_, row_writes_of_body(dialect_, trigger.body));
   if (!of_split) return code;
   const auto forget_rows = [](NamesRead& names) { names = {names.relations, names.columns, names.functions}; };
   forget_rows(code.shared);
@@ -193,12 +193,12 @@ CodeDefinition Flows::with_current_function(KnownTriggers::Id id, CodeDefinition
 }
 
 Trigger& Flows::period_of(KnownTriggers::Id id) {
-  const HolderId table = tables_.at(id);
-  return trace_.triggers[table][periods_[table].at(id)];
+  const HolderId table = index_.tables.at(id);
+  return trace_.triggers[table][index_.periods[table].at(id)];
 }
 
 void Flows::start(KnownTriggers::Id id, Trigger trigger) {
-  const HolderId table = tables_.at(id);
+  const HolderId table = index_.tables.at(id);
   trigger.definition = with_current_function(id, trigger.definition);
   const std::string& function = trigger.definition.function;
   trigger.name = known_.history()[id].name;
@@ -212,14 +212,14 @@ void Flows::start(KnownTriggers::Id id, Trigger trigger) {
     }
     if (trigger.has_hidden_code) trace_.unread.push_back(trigger.created);
   }
-  periods_[table][id] = trace_.triggers[table].size();
+  index_.periods[table][id] = trace_.triggers[table].size();
   trace_.triggers[table].push_back(std::move(trigger));
 }
 
 void Flows::create_trigger(KnownTriggers::Id id, const CodeDefinition& definition, const Site& site, std::size_t since,
                            bool of_split) {
   const KnownTrigger& known = known_.history()[id];
-  const HolderId table = tables_[id] = holders_.table(known.table);
+  const HolderId table = index_.tables[id] = holders_.table(known.table);
   Trigger trigger{definition, {}, {}, site, since, std::nullopt};
   trigger.of_split = of_split;
   if (const auto& columns = known.definition.fires_on_update) {
@@ -230,7 +230,7 @@ void Flows::create_trigger(KnownTriggers::Id id, const CodeDefinition& definitio
 
 // A trigger that one run disables and enables again has missed no write of the application.
 bool Flows::change_trigger(KnownTriggers::Id id, const Site& site) {
-  if (!tables_.contains(id)) return false;
+  if (!index_.tables.contains(id)) return false;
   const KnownTrigger& known = known_.history()[id];
   Trigger& period = period_of(id);
   changed_.insert(id);

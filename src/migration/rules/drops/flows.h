@@ -15,8 +15,15 @@ namespace syzygy::migration::drop_rule {
 
 class Flows {
  public:
-  Flows(Dialect dialect, const KnownTriggers& known, Trace& trace, Holders& holders, Routines& routines)
-      : dialect_(dialect), known_(known), trace_(trace), holders_(holders), routines_(routines) {}
+  // Where Trace::triggers has each of the schema's triggers.
+  struct TriggerIndex {
+    std::map<KnownTriggers::Id, HolderId> tables;
+    std::map<HolderId, std::map<KnownTriggers::Id, std::size_t>> periods;  // the latest of each
+  };
+
+  Flows(Dialect dialect, const KnownTriggers& known, Trace& trace, Holders& holders, Routines& routines,
+        TriggerIndex& index)
+      : dialect_(dialect), known_(known), trace_(trace), holders_(holders), routines_(routines), index_(index) {}
 
   // The writes that split's backfills stand for, from here on.
   void set_authors_fills(const std::vector<RowWrite>& fills);
@@ -53,10 +60,9 @@ class Flows {
   Trace& trace_;
   Holders& holders_;
   Routines& routines_;
-  std::map<KnownTriggers::Id, HolderId> tables_;
-  std::map<HolderId, std::map<KnownTriggers::Id, std::size_t>> periods_;  // the latest of each, in Trace::triggers
-  std::set<KnownTriggers::Id> changed_;                                   // by this run
-  std::multimap<std::string, RowWrite> authors_fills_;                    // by column
+  TriggerIndex& index_;
+  std::set<KnownTriggers::Id> changed_;                 // by this run
+  std::multimap<std::string, RowWrite> authors_fills_;  // by column
   bool skips_triggers_ = false;
 };
 

@@ -29,17 +29,17 @@ void Handovers::add_view(const ObjectName& name, Reading reading) {
     if (!reading.named.contains(previous) || !std::ranges::all_of(reading.named, is_own))
       trace_.handovers.insert_or_assign(previous, vacancy->second.handover);
   }
-  views_.insert_or_assign(key_of(name), View{name, std::move(reading)});
+  dependents_.views.insert_or_assign(key_of(name), View{name, std::move(reading)});
 }
 
 void Handovers::follow_dependent(const Action& action) {
   const bool is_drop = action.is<op::Drop>();
   if (action.object.kind == ObjectKind::kPolicy && !action.object.name.empty()) {
-    std::set<std::string>& policies = policies_[holders_.table(action.on)];
+    std::set<std::string>& policies = dependents_.policies[holders_.table(action.on)];
     policies.erase(action.object.name);
     if (!is_drop) policies.insert(name_after(action).name);
   } else if (is_drop || action.is<op::RenameObject, op::SetSchema>()) {
-    const auto view = views_.extract(key_of(action.object));
+    const auto view = dependents_.views.extract(key_of(action.object));
     if (view && !is_drop) add_view(name_after(action), std::move(view.mapped().reading));
   } else if (action.is<op::CreateMaterializedView>()) {
     add_view(action.object, {});
@@ -56,7 +56,7 @@ void Handovers::end_release() {
 std::vector<const Handovers::View*> Handovers::views_of(HolderId table) const {
   const auto is_dropped = [&](HolderId id) { return trace_.holders[id].table == id && trace_.holders[id].dropped; };
   std::vector<const View*> found;
-  for (const auto& [key, view] : views_) {
+  for (const auto& [key, view] : dependents_.views) {
     if (view.reading.named.contains(table) && std::ranges::none_of(view.reading.named, is_dropped))
       found.push_back(&view);
   }
@@ -76,7 +76,7 @@ std::vector<std::string> Handovers::dependents_of(HolderId table) {
   const KnownTable* known = schema_.find_table(name);
   std::vector<std::string> found;
   for (const View* view : views_of(table)) found.push_back("view " + view->name.name);
-  for (const std::string& policy : policies_[table]) found.push_back("policy " + policy);
+  for (const std::string& policy : dependents_.policies[table]) found.push_back("policy " + policy);
   if (known == nullptr) return found;
   if (known->row_security) found.emplace_back("row-level security");
   std::set<std::string> keys;

@@ -15,7 +15,17 @@ namespace syzygy::migration::drop_rule {
 
 class Handovers {
  public:
-  Handovers(const Schema& schema, Trace& trace, Holders& holders) : schema_(schema), trace_(trace), holders_(holders) {}
+  struct View {
+    ObjectName name;
+    Reading reading;
+  };
+  struct Dependents {
+    std::map<std::string, View> views;                   // by key_of()
+    std::map<HolderId, std::set<std::string>> policies;  // by table
+  };
+
+  Handovers(const Schema& schema, Trace& trace, Holders& holders, Dependents& dependents)
+      : schema_(schema), trace_(trace), holders_(holders), dependents_(dependents) {}
 
   // The release is about to rename or drop the table. False if running code does not know it by its present name.
   bool give_up_name(HolderId table);
@@ -30,10 +40,6 @@ class Handovers {
   void add_shown_by_views(HolderId table, Reading& shown) const;
 
  private:
-  struct View {
-    ObjectName name;
-    Reading reading;
-  };
   struct Vacancy {
     HolderId table = 0;
     Handover handover;
@@ -45,10 +51,9 @@ class Handovers {
   const Schema& schema_;
   Trace& trace_;
   Holders& holders_;
-  std::map<std::string, View> views_;                   // by key_of()
-  std::map<HolderId, std::set<std::string>> policies_;  // by table
-  std::map<std::string, Vacancy> vacancies_;            // by key_of() the name
-  std::set<HolderId> moved_;                            // the tables of vacancies_
+  Dependents& dependents_;
+  std::map<std::string, Vacancy> vacancies_;  // by key_of() the name
+  std::set<HolderId> moved_;                  // the tables of vacancies_
 };
 
 }  // namespace syzygy::migration::drop_rule

@@ -1,8 +1,10 @@
 #include "migration/rules/drops/history.h"
 
+#include <algorithm>
+#include <span>
 #include <utility>
 
-#include "migration/rules/drops/tracer.h"
+#include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/steps.h"
 #include "migration/source/steps_file.h"
@@ -35,30 +37,58 @@ void replay_run(const Migration& migration, const Run& run, const VerdictOptions
   tracer.end_run(decision.question ? std::nullopt : std::optional(decision.stage));
 }
 
+// `split` reads the directory as it is written, but the steps of the other migrations are what runs.
+bool has_steps_to_run(const Migration& migration) {
+  return migration.step == 0 && migration.steps_file && !migration.steps_file->refusal &&
+         !migration.steps_file->steps.empty();
+}
+
+void replay_migration(const Migration& migration, Run run, bool is_judged, const VerdictOptions& options,
+                      Schema& schema, SqliteReplay* sqlite, Tracer& tracer) {
+  const bool as_steps = !is_judged && has_steps_to_run(migration);
+  if (migration.step <= 1) tracer.begin_migration(original_of(migration).up, migration.step == 1 || as_steps);
+  for (std::size_t i = 0; i < (as_steps ? migration.steps_file->steps.size() : 1); ++i) {
+    run.script = as_steps ? &migration.steps_file->steps[i].up : &migration.up;
+    replay_run(migration, run, options, schema, sqlite, tracer);
+  }
+}
+
+// The number of whole migrations before the release.
+std::size_t length_of_base(const std::vector<Migration>& migrations, const std::vector<bool>& release) {
+  auto count = static_cast<std::size_t>(std::ranges::find(release, true) - release.begin());
+  while (count > 0 && count < migrations.size() && migrations[count].step > 1) --count;
+  return count;
+}
+
+// REQUIRES: options.checkpoints, and PostgreSQL.
+History resumed_history(std::span<const Migration> base, const VerdictOptions& options) {
+  History history = options.checkpoints->traced.after(base, [&](History& state, std::size_t from) {
+    const auto tracer = make_tracer(state.schema, nullptr, state.trace, state.tracer);
+    for (std::size_t i = from; i < base.size(); ++i)
+      replay_migration(base[i], {.migration = i}, false, options, state.schema, nullptr, *tracer);
+  });
+  // A checkpoint refers to an earlier copy of the migrations. Their steps files are shared.
+  for (Run& run : history.trace.runs) {
+    const Migration& migration = base[run.migration];
+    run.original = &original_of(migration).up;
+    if (!has_steps_to_run(migration)) run.script = &migration.up;
+  }
+  return history;
+}
+
 }  // namespace
 
 History history_of(const std::vector<Migration>& migrations, const std::vector<bool>& release,
                    const std::vector<bool>& judged, const VerdictOptions& options) {
-  History history;
   const auto sqlite = options.dialect == Dialect::kSqlite ? std::make_unique<SqliteReplay>() : nullptr;
-  const auto tracer = make_tracer(history.schema, sqlite.get(), history.trace);
+  const std::size_t first = options.checkpoints != nullptr && !sqlite ? length_of_base(migrations, release) : 0;
+  History history = first > 0 ? resumed_history(std::span(migrations).first(first), options) : History{};
+  const auto tracer = make_tracer(history.schema, sqlite.get(), history.trace, history.tracer);
   bool has_release_begun = false;
-  for (std::size_t i = 0; i < migrations.size() && !options.quit.stop_requested(); ++i) {
-    const Migration& migration = migrations[i];
-    const bool in_release = release[i] && !migration.baseline;
-    if (in_release && !std::exchange(has_release_begun, true)) tracer->note_tables();
-    // `split` reads the directory as it is written, but the steps of the other migrations are what runs.
-    const bool as_steps = !judged[i] && migration.step == 0 && migration.steps_file && !migration.steps_file->refusal &&
-                          !migration.steps_file->steps.empty();
-    if (migration.step <= 1) tracer->begin_migration(original_of(migration).up, migration.step == 1 || as_steps);
-    const auto run = [&](const Script& script) {
-      replay_run(migration, {&script, i, in_release}, options, history.schema, sqlite.get(), *tracer);
-    };
-    if (as_steps) {
-      for (const GeneratedStep& step : migration.steps_file->steps) run(step.up);
-    } else {
-      run(migration.up);
-    }
+  for (std::size_t i = first; i < migrations.size() && !options.quit.stop_requested(); ++i) {
+    const Run run{.migration = i, .in_release = release[i] && !migrations[i].baseline};
+    if (run.in_release && !std::exchange(has_release_begun, true)) tracer->note_tables();
+    replay_migration(migrations[i], run, judged[i], options, history.schema, sqlite.get(), *tracer);
   }
   tracer->note_tables();
   return history;

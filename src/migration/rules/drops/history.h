@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "migration/rules/drops/trace.h"
+#include "migration/rules/drops/tracer.h"
 #include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::migration::drop_rule {
@@ -11,6 +11,9 @@ namespace syzygy::migration::drop_rule {
 struct History {
   Trace trace;
   Schema schema;  // after the last migration
+  TracerState tracer;
+
+  void share() { schema.share(); }  // for Checkpoints
 };
 
 // The release consists of the migrations[i] with release[i]. Unless judged[i], a migration's steps replace it. Once

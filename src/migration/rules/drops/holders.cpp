@@ -17,13 +17,13 @@ ObjectName Holders::folded(const ObjectName& name) const {
 
 HolderId Holders::table(const ObjectName& name) {
   const ObjectName key = folded(name);
-  const auto [entry, is_new] = tables_[key.name].try_emplace(key.schema, holders_.size());
+  const auto [entry, is_new] = names_.tables[key.name].try_emplace(key.schema, holders_.size());
   if (is_new) holders_.push_back({.table = entry->second, .name = {ObjectKind::kTable, name.schema, name.name}});
   return entry->second;
 }
 
 HolderId Holders::column(HolderId table, const std::string& name) {
-  const auto [entry, is_new] = columns_.try_emplace({table, folded(name)}, holders_.size());
+  const auto [entry, is_new] = names_.columns.try_emplace({table, folded(name)}, holders_.size());
   if (is_new) holders_.push_back({.table = table, .column = name});
   const KnownConstraint* key = schema_.primary_key_of(holders_[table].name);
   holders_[entry->second].is_key = key != nullptr && key->columns == std::vector{name};
@@ -33,7 +33,7 @@ HolderId Holders::column(HolderId table, const std::string& name) {
 std::vector<HolderId> Holders::candidates(const ObjectName& name) {
   std::vector<HolderId> found;
   if (name.schema.empty()) {
-    for (const auto& [schema, id] : tables_[folded(name.name)]) found.push_back(id);
+    for (const auto& [schema, id] : names_.tables[folded(name.name)]) found.push_back(id);
   }
   if (found.empty()) found.push_back(table(name));
   return found;
@@ -41,7 +41,7 @@ std::vector<HolderId> Holders::candidates(const ObjectName& name) {
 
 std::vector<HolderId> Holders::tables() const {
   std::vector<HolderId> all;
-  for (const auto& [name, by_schema] : tables_) {
+  for (const auto& [name, by_schema] : names_.tables) {
     for (const auto& [schema, id] : by_schema) all.push_back(id);
   }
   return all;
@@ -82,7 +82,7 @@ Reading Holders::resolve(const NamesRead& names, std::optional<HolderId> own, st
   for (const HolderId id : tables) {
     const KnownTable* table = known(id);
     for (const std::string& name : names.columns) {
-      if (table == nullptr || table->column(name) != nullptr || guarded_drops_.contains({id, name}))
+      if (table == nullptr || table->column(name) != nullptr || names_.guarded_drops.contains({id, name}))
         reading.named.insert(column(id, name));
     }
   }
@@ -91,15 +91,15 @@ Reading Holders::resolve(const NamesRead& names, std::optional<HolderId> own, st
 
 HolderId Holders::add_table(const ObjectName& name, const Site& site) {
   forget(table(name));
-  vacant_tables_.erase(folded(name));
+  names_.vacant_tables.erase(folded(name));
   const HolderId id = table(name);
   holders_[id].added = site;
   return id;
 }
 
 HolderId Holders::add_column(HolderId table, const std::string& name, const Site& site) {
-  columns_.erase({table, folded(name)});
-  vacant_columns_.erase({table, folded(name)});
+  names_.columns.erase({table, folded(name)});
+  names_.vacant_columns.erase({table, folded(name)});
   const HolderId id = column(table, name);
   holders_[id].added = site;
   return id;
@@ -108,25 +108,25 @@ HolderId Holders::add_column(HolderId table, const std::string& name, const Site
 void Holders::forget(HolderId id) {
   const Holder& holder = holders_[id];
   if (holder.table != id) {
-    columns_.erase({holder.table, folded(holder.column)});
+    names_.columns.erase({holder.table, folded(holder.column)});
   } else {
     const ObjectName key = folded(holder.name);
-    tables_[key.name].erase(key.schema);
+    names_.tables[key.name].erase(key.schema);
   }
 }
 
 void Holders::rename(HolderId table, const ObjectName& name) {
   forget(table);
   const ObjectName key = folded(name);
-  tables_[key.name][key.schema] = table;
-  vacant_tables_.erase(key);
+  names_.tables[key.name][key.schema] = table;
+  names_.vacant_tables.erase(key);
   holders_[table].name = {ObjectKind::kTable, name.schema, name.name};
 }
 
 void Holders::rename(HolderId column, const std::string& name) {
   forget(column);
-  columns_[{holders_[column].table, folded(name)}] = column;
-  vacant_columns_.erase({holders_[column].table, folded(name)});
+  names_.columns[{holders_[column].table, folded(name)}] = column;
+  names_.vacant_columns.erase({holders_[column].table, folded(name)});
   holders_[column].column = name;
 }
 
@@ -135,9 +135,9 @@ void Holders::drop(HolderId id, const Site& site) {
   Holder& holder = holders_[id];
   holder.dropped = site;
   if (holder.table == id) {
-    vacant_tables_.insert(folded(holder.name));
+    names_.vacant_tables.insert(folded(holder.name));
   } else {
-    vacant_columns_.emplace(holder.table, folded(holder.column));
+    names_.vacant_columns.emplace(holder.table, folded(holder.column));
   }
 }
 
@@ -145,8 +145,8 @@ void Holders::replace(HolderId dropped, HolderId copy, const Site& site) {
   drop(copy, site);
   holders_[copy].became = dropped;
   holders_[dropped].dropped.reset();
-  columns_[{holders_[dropped].table, holders_[dropped].column}] = dropped;
-  vacant_columns_.erase({holders_[dropped].table, holders_[dropped].column});
+  names_.columns[{holders_[dropped].table, holders_[dropped].column}] = dropped;
+  names_.vacant_columns.erase({holders_[dropped].table, holders_[dropped].column});
 }
 
 }  // namespace syzygy::migration::drop_rule

@@ -15,9 +15,17 @@ namespace syzygy::migration::drop_rule {
 
 class Holders {
  public:
+  struct Names {
+    std::map<std::string, std::map<std::string, HolderId>> tables;  // by name, then by schema
+    std::map<std::pair<HolderId, std::string>, HolderId> columns;
+    std::set<ObjectName> vacant_tables;
+    std::set<std::pair<HolderId, std::string>> vacant_columns;
+    std::set<std::pair<HolderId, std::string>> guarded_drops;
+  };
+
   // The caller keeps `schema` at the same point.
-  Holders(Dialect dialect, const Schema& schema, std::vector<Holder>& holders)
-      : dialect_(dialect), schema_(schema), holders_(holders) {}
+  Holders(Dialect dialect, const Schema& schema, std::vector<Holder>& holders, Names& names)
+      : dialect_(dialect), schema_(schema), holders_(holders), names_(names) {}
 
   HolderId table(const ObjectName& name);
   HolderId column(HolderId table, const std::string& name);
@@ -27,9 +35,9 @@ class Holders {
   // Nullptr unless all of its columns are known.
   [[nodiscard]] const KnownTable* known(HolderId table) const;
   // Whether it was dropped, and nothing has taken its name. The schema still lists what a CASCADE has dropped.
-  [[nodiscard]] bool is_vacant(const ObjectName& table) const { return vacant_tables_.contains(folded(table)); }
+  [[nodiscard]] bool is_vacant(const ObjectName& table) const { return names_.vacant_tables.contains(folded(table)); }
   [[nodiscard]] bool is_vacant(HolderId table, const std::string& column) const {
-    return vacant_columns_.contains({table, folded(column)});
+    return names_.vacant_columns.contains({table, folded(column)});
   }
   // `own` is the table of a trigger, whose rows the code reads without naming it.
   Reading resolve(const NamesRead& names, std::optional<HolderId> own, std::size_t order);
@@ -40,7 +48,7 @@ class Holders {
   void rename(HolderId column, const std::string& name);
   void drop(HolderId id, const Site& site);
   // A block may have skipped its drop of the column, so later statements can still read it.
-  void note_guarded_drop(HolderId table, const std::string& column) { guarded_drops_.emplace(table, column); }
+  void note_guarded_drop(HolderId table, const std::string& column) { names_.guarded_drops.emplace(table, column); }
   // Gives the name back to a dropped column, whose values `copy` has taken.
   void replace(HolderId dropped, HolderId copy, const Site& site);
 
@@ -53,11 +61,7 @@ class Holders {
   Dialect dialect_;
   const Schema& schema_;
   std::vector<Holder>& holders_;
-  std::map<std::string, std::map<std::string, HolderId>> tables_;  // by name, then by schema
-  std::map<std::pair<HolderId, std::string>, HolderId> columns_;
-  std::set<ObjectName> vacant_tables_;
-  std::set<std::pair<HolderId, std::string>> vacant_columns_;
-  std::set<std::pair<HolderId, std::string>> guarded_drops_;
+  Names& names_;
 };
 
 }  // namespace syzygy::migration::drop_rule

@@ -14,7 +14,7 @@ LintForms::LintForms(const std::vector<Migration>& migrations, const LintOptions
     : migrations_(migrations), options_(options), schema_(schema) {
   const EnabledRules rules(options);
   const auto is_wanted = [&](const Rule* rule) { return is_form(*rule) && rules.severity_of(*rule) != Severity::kOff; };
-  if (std::ranges::any_of(all_rules(), is_wanted)) tracer_ = make_tracer(schema, sqlite, trace_);
+  if (std::ranges::any_of(all_rules(), is_wanted)) tracer_ = make_tracer(schema, sqlite, trace_, state_);
 }
 
 void LintForms::begin(std::size_t index, bool is_selected, std::span<const Statement> statements,

@@ -41,6 +41,7 @@ class LintForms {
   const LintOptions& options_;
   const Schema& schema_;
   Trace trace_;
+  TracerState state_;
   std::unique_ptr<Tracer> tracer_;
 };
 

@@ -30,7 +30,7 @@ void Routines::drop(const Action& action) {
   if (action.object.kind == ObjectKind::kView) defined_.erase(without_schema(action.object));
 }
 
-RowWrites Routines::expanded(RowWrites code) {
+RowWrites Routines::expanded(Dialect dialect, RowWrites code) {
   std::set<ObjectName> seen;
   std::vector<ObjectName> waiting;
   const auto note = [&](const NamesRead& names) {
@@ -46,7 +46,7 @@ RowWrites Routines::expanded(RowWrites code) {
     waiting.pop_back();
     if (found == defined_.end() || !seen.insert(found->first).second) continue;
     for (auto& [signature, overload] : found->second) {
-      if (!overload.read) overload.read = row_writes_of_body(dialect_, overload.body);
+      if (!overload.read) overload.read = row_writes_of_body(dialect, overload.body);
       code.add(*overload.read);
       note_all(*overload.read);
     }

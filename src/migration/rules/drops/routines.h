@@ -14,15 +14,13 @@ namespace syzygy::migration::drop_rule {
 
 class Routines {
  public:
-  explicit Routines(Dialect dialect) : dialect_(dialect) {}
-
   // `created` is the action that has created the routine or view.
   void define(const Action& created, std::string body);
   void rename(const Action& action);
   void drop(const Action& action);
 
   // Adds the code of everything that `code` calls or reads, at any depth.
-  [[nodiscard]] RowWrites expanded(RowWrites code);
+  [[nodiscard]] RowWrites expanded(Dialect dialect, RowWrites code);
   // Whether it is defined, and all of its code and that of its callees is understood.
   [[nodiscard]] bool is_understood(const std::string& routine) const;
   [[nodiscard]] bool is_defined(const std::string& routine) const;
@@ -35,7 +33,6 @@ class Routines {
     std::optional<RowWrites> read = {};  // on first use
   };
 
-  Dialect dialect_;
   std::map<ObjectName, std::map<std::string, Code>> defined_;  // by kind and name, then by signature
 };
 

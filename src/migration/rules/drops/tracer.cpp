@@ -7,10 +7,6 @@
 #include "migration/effects/effects.h"
 #include "migration/rules/common/table_move.h"
 #include "migration/rules/drops/declarations.h"
-#include "migration/rules/drops/flows.h"
-#include "migration/rules/drops/handovers.h"
-#include "migration/rules/drops/holders.h"
-#include "migration/rules/drops/routines.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/guarded_fills.h"
 #include "migration/sql/keywords.h"
@@ -39,9 +35,10 @@ std::vector<Action> actions_in_strings(const std::set<std::string>& strings) {
 
 class ActionTracer final : public Tracer {
  public:
-  ActionTracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace)
+  ActionTracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace, TracerState& state)
       : dialect_(sqlite != nullptr ? Dialect::kSqlite : Dialect::kPostgres),
         trace_(trace),
+        state_(state),
         schema_(schema),
         sqlite_(sqlite) {
     trace.has_one_writer = sqlite != nullptr;
@@ -107,7 +104,7 @@ class ActionTracer final : public Tracer {
       }
     }
     for (const HolderId id : holders_.tables()) {
-      const KnownTable* table = schema_.find_table(holder(id).name);
+      const KnownTable* table = schema_.peek_table(holder(id).name);
       if (table == nullptr) continue;
       holder(id).is_partition = !table->parent.name.empty();
       for (const auto& [name, key] : table->constraints) {
@@ -128,7 +125,7 @@ class ActionTracer final : public Tracer {
     const bool is_declared = declares_copies(dialect_, original);
     std::vector<RowWrite> fills;
     for (const Statement& statement : statements_of(dialect_, original).value_or(std::vector<Statement>{})) {
-      const RowWrites code = routines_.expanded(row_writes_of(dialect_, statement.text));
+      const RowWrites code = routines_.expanded(dialect_, row_writes_of(dialect_, statement.text));
       fills.insert(fills.end(), code.writes.begin(), code.writes.end());
       if (is_declared || declares_copy(statement))
         trace_.declared_copies.push_back({first_step_, flows_.read_by(code, {}, site_.order)});
@@ -173,7 +170,7 @@ class ActionTracer final : public Tracer {
   }
 
   const RowWrites& code() {
-    if (!code_) code_ = routines_.expanded(row_writes_of(dialect_, statements_[*statement_].text));
+    if (!code_) code_ = routines_.expanded(dialect_, row_writes_of(dialect_, statements_[*statement_].text));
     return *code_;
   }
 
@@ -214,7 +211,7 @@ class ActionTracer final : public Tracer {
     if (action.is<op::CreateTable>()) return create_table(action);
     if (!action.is<op::CreateRoutine, op::CreateView, op::CreateDomain>()) return;
     if (const auto* const domain = action.as<op::CreateDomain>()) {
-      domains_.emplace(key_of(type_named(domain->base_type)), action.object);
+      state_.domains.emplace(key_of(type_named(domain->base_type)), action.object);
       return;
     }
     const auto definition = code().definitions.find({action.object.kind, "", action.object.name});
@@ -228,8 +225,8 @@ class ActionTracer final : public Tracer {
   // After the schema has applied the previous action.
   void follow_triggers() {
     const KnownTriggers& triggers = schema_.triggers();
-    for (; trigger_changes_ < triggers.changes().size(); ++trigger_changes_) {
-      const KnownTriggers::Id id = triggers.changes()[trigger_changes_];
+    for (; state_.trigger_changes < triggers.changes().size(); ++state_.trigger_changes) {
+      const KnownTriggers::Id id = triggers.changes()[state_.trigger_changes];
       const KnownTrigger& trigger = triggers.history()[id];
       if (flows_.change_trigger(id, site_) || trigger.is_dropped || !statement_) continue;
       const auto definition = code().definitions.find({ObjectKind::kTrigger, "", trigger.name});
@@ -340,7 +337,7 @@ class ActionTracer final : public Tracer {
       remove(Removal::Kind::kDrop, id, action);
       holders_.drop(id, site_);
     }
-    while (const auto domain = domains_.extract(key_of(type))) drop_columns_of(domain.mapped(), action);
+    while (const auto domain = state_.domains.extract(key_of(type))) drop_columns_of(domain.mapped(), action);
   }
 
   void drop_column(const Action& action) {
@@ -506,21 +503,20 @@ class ActionTracer final : public Tracer {
 
   const Dialect dialect_;
   Trace& trace_;
+  TracerState& state_;
   const Schema& schema_;
   const SqliteReplay* sqlite_;
-  Holders holders_{dialect_, schema_, trace_.holders};
-  Routines routines_{dialect_};
-  Flows flows_{dialect_, schema_.triggers(), trace_, holders_, routines_};
-  Handovers handovers_{schema_, trace_, holders_};
-  std::multimap<std::string, ObjectName> domains_;  // by key_of() their base type
-  std::size_t trigger_changes_ = 0;                 // of the schema, that have been followed
+  Holders holders_{dialect_, schema_, trace_.holders, state_.names};
+  Routines& routines_ = state_.routines;
+  Flows flows_{dialect_, schema_.triggers(), trace_, holders_, routines_, state_.triggers};
+  Handovers handovers_{schema_, trace_, holders_, state_.dependents};
+  Site& site_ = state_.site;
   const Script* original_ = nullptr;
   std::size_t first_step_ = 0;
 
   // Of the current run:
   std::span<const Statement> statements_;
   std::span<const Analysis> analyses_;
-  Site site_;
   bool is_file_declared_ = false;
   bool in_transaction_ = true;
   std::map<std::pair<HolderId, std::string>, HolderId> swapped_;  // the columns that it has dropped, by their names
@@ -543,8 +539,9 @@ class ActionTracer final : public Tracer {
 
 }  // namespace
 
-std::unique_ptr<Tracer> make_tracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace) {
-  return std::make_unique<ActionTracer>(schema, sqlite, trace);
+std::unique_ptr<Tracer> make_tracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace,
+                                    TracerState& state) {
+  return std::make_unique<ActionTracer>(schema, sqlite, trace, state);
 }
 
 }  // namespace syzygy::migration::drop_rule

@@ -1,14 +1,32 @@
 // tracer.h - builds a Trace by watching a replay of the migrations, which its caller performs. Not thread-safe.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <span>
+#include <string>
 
+#include "migration/rules/drops/flows.h"
+#include "migration/rules/drops/handovers.h"
+#include "migration/rules/drops/holders.h"
+#include "migration/rules/drops/routines.h"
 #include "migration/rules/drops/trace.h"
 #include "migration/schema/schema.h"
 #include "migration/sql/sqlite_replay.h"
 
 namespace syzygy::migration::drop_rule {
+
+// What a Tracer remembers from one migration to the next, besides its Trace. Before the release, another Tracer can
+// continue from copies of both.
+struct TracerState {
+  Holders::Names names;
+  Routines routines;
+  Flows::TriggerIndex triggers;
+  Handovers::Dependents dependents;
+  std::multimap<std::string, ObjectName> domains;  // by key_of() their base type
+  std::size_t trigger_changes = 0;                 // of the schema, that have been followed
+  Site site;                                       // the latest
+};
 
 class Tracer {
  public:
@@ -30,6 +48,6 @@ class Tracer {
 };
 
 // It refers to its arguments. `sqlite` is null for PostgreSQL.
-std::unique_ptr<Tracer> make_tracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace);
+std::unique_ptr<Tracer> make_tracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace, TracerState& state);
 
 }  // namespace syzygy::migration::drop_rule

@@ -695,7 +695,7 @@ std::size_t resume(std::span<const Migration> migrations, const std::vector<bool
     return 0;
   const auto count = static_cast<std::size_t>(std::ranges::find(selected, true) - selected.begin());
   LintedHistory& history = known;
-  history = options.checkpoints->after(migrations.first(count), [&](LintedHistory& state, std::size_t from) {
+  history = options.checkpoints->linted.after(migrations.first(count), [&](LintedHistory& state, std::size_t from) {
     history = std::move(state);
     for (std::size_t i = from; i < count; ++i) replay(migrations[i], i, options, known);
     state = std::move(history);
