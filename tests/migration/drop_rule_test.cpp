@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <fstream>
 #include <sstream>
@@ -412,6 +413,27 @@ TEST(DropRule, AcceptingALossyCopyDoesNotAcceptOtherDynamicDrops) {
   EXPECT_EQ(asked({copy, post("-- syzygy:ignore dropped-data because they are unused\n" + drop)}), "");
 }
 
+TEST(DropRule, AsksAboutADropThatOnlyALiteralShows) {
+  for (const char* expression :
+       {"format('DO $x$ BEGIN %s; END $x$', 'ALTER TABLE users DROP COLUMN fax')",
+        "format('ALTER TABLE users DROP %I', 'expression')", "current_user || format(', DROP %I', 'fax')"})
+    EXPECT_EQ(asked({post(executed(expression))}), "may drop tables or columns that it does not name") << expression;
+}
+
+TEST(DropRule, OnlyACertainDynamicDropStopsMigrate) {
+  const auto stops = [](const std::string& copy, const std::string& expression) {
+    const Project project({kBase}, {pre(copy), post(executed(expression))});
+    const std::vector<Objection> objections = project.objections();
+    EXPECT_THAT(objections, testing::Not(IsEmpty())) << expression;
+    return std::ranges::any_of(objections, &Objection::stops_migrate);
+  };
+  const std::string copy = "INSERT INTO contacts SELECT id, body FROM notes";
+  EXPECT_TRUE(stops(copy, "format('DROP TABLE %I', 'notes')"));
+  EXPECT_FALSE(stops(copy, "'DROP TABLE notes' || current_user"));
+  EXPECT_FALSE(stops(copy, "format('DROP TABLE %I.notes', current_user)"));
+  EXPECT_FALSE(stops("INSERT INTO contacts SELECT id, body FROM staging", "format('DROP TABLE %I', 'staging')"));
+}
+
 TEST(DropRule, ADynamicDropIsAskedAboutItsCopyFirst) {
   EXPECT_THAT(
       asked({post(executed("format('ALTER TABLE users DROP %I', 'fax')"))}, {pre("UPDATE users SET phone = fax")}),
@@ -454,8 +476,10 @@ TEST(DropRule, AsksTheSameAfterACheckpoint) {
 TEST(DropRule, AColumnMayOutliveAGuardedDrop) {
   const std::string guarded =
       "DO $$ BEGIN IF NOT EXISTS (SELECT FROM users) THEN ALTER TABLE users DROP fax; END IF; END $$";
-  EXPECT_THAT(asked({pre("UPDATE users SET phone = fax"), kDropOfFax}, {post(guarded)}),
-              HasSubstr("No triggers keep both current"));
+  for (const char* drop : {"ALTER TABLE users DROP fax", "ALTER TABLE users DROP IF EXISTS fax"}) {
+    EXPECT_THAT(asked({pre("UPDATE users SET phone = fax"), post(drop)}, {post(guarded)}),
+                HasSubstr("No triggers keep both current"));
+  }
 }
 
 TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <iterator>
 #include <optional>
 
 #include "migration/sql/keywords.h"
@@ -101,18 +100,17 @@ class StringExpression {
 
 }  // namespace
 
-std::vector<std::string> strings_built_by(std::string_view code) {
+std::vector<BuiltString> strings_built_by(std::string_view code) {
   const TokenList tokens(Dialect::kPostgres, code);
-  std::vector<std::string> strings;
+  std::vector<BuiltString> strings;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (tokens[i].kind != LexemeKind::kString && !tokens[i].is("FORMAT")) continue;
     const StringExpression expression(tokens, i);
     const std::size_t offset = tokens[i].offset;
     i = expression.last_token();
-    strings.push_back(expression.value());
-    if (expression.is_exact()) continue;
-    std::ranges::move(string_values(Dialect::kPostgres, code.substr(offset, tokens[i].end() - offset)),
-                      std::back_inserter(strings));
+    strings.push_back({expression.value(), expression.is_exact()});
+    if (!expression.is_exact())
+      strings.back().literals = string_values(Dialect::kPostgres, code.substr(offset, tokens[i].end() - offset));
   }
   return strings;
 }

@@ -7,8 +7,15 @@
 
 namespace syzygy::migration {
 
-// The value of each string expression in `code`. An unknown schema is left out. Any other unknown part becomes %I, and
-// the literals of that expression are then listed too.
-std::vector<std::string> strings_built_by(std::string_view code);
+// The value of a string expression. An unknown schema is left out, and any other unknown part becomes %I.
+struct BuiltString {
+  std::string value;
+  bool is_exact = true;
+  std::vector<std::string> literals = {};  // only if it is not exact
+
+  friend auto operator<=>(const BuiltString&, const BuiltString&) = default;
+};
+
+std::vector<BuiltString> strings_built_by(std::string_view code);
 
 }  // namespace syzygy::migration

@@ -8,7 +8,6 @@
 #include "base/join.h"
 #include "migration/sql/analysis_cache.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/dynamic_sql.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/references.h"
 #include "migration/sql/tokens.h"
@@ -352,16 +351,24 @@ class CodeReader {
       if (tokens_[other].is("CREATE")) read_creation(other);
       if (tokens_[other].is("ALTER") && tokens_[other + 1].is("TABLE")) read_conversions(other);
     } else if (executes_strings_) {
-      const std::size_t executes = range_.find(range_.begin, {"EXECUTE"});
-      const std::vector<std::string> parts = strings_from(executes);
-      const std::vector<std::string> built = strings_built_by(range_.text(range_.begin, range_.end));
-      if (parts.size() > 1 && built.size() > 1) read_nested(join_text(parts, ""));  // as concat() would
-      // Any string may be a statement, which a variable or format() passes on.
-      for (const std::string& text : built) {
-        read_nested(text);
-        if (spells_drop(range_.dialect, text)) found_.dynamic_drops.insert(text);
-      }
+      read_strings();
     }
+  }
+
+  // Any string may be a statement, which a variable or format() passes on.
+  void read_strings() {
+    const std::vector<std::string> parts = strings_from(range_.find(range_.begin, {"EXECUTE"}));
+    const std::vector<BuiltString> built = strings_built_by(range_.text(range_.begin, range_.end));
+    if (parts.size() > 1 && (built.size() != 1 || !built.front().is_exact))
+      read_nested(join_text(parts, ""));  // as concat() would
+    const auto is_drop = [&](const std::string& text) { return spells_drop(range_.dialect, text); };
+    for (const BuiltString& one : built) {
+      read_nested(one.value);
+      for (const std::string& literal : one.literals) read_nested(literal);
+      if (is_drop(one.value)) found_.dynamic_drops.insert(one);
+    }
+    found_.has_drop_in_string = found_.has_drop_in_string || !found_.dynamic_drops.empty() ||
+                                std::ranges::any_of(strings_from(range_.begin), is_drop);
   }
 
   void read_creation(std::size_t create) {
@@ -457,6 +464,7 @@ void RowWrites::add(const RowWrites& more) {
   writes.insert(writes.end(), more.writes.begin(), more.writes.end());
   shared.add(more.shared);
   old_fields.insert(more.old_fields.begin(), more.old_fields.end());
+  has_drop_in_string = has_drop_in_string || more.has_drop_in_string;
   dynamic_drops.insert(more.dynamic_drops.begin(), more.dynamic_drops.end());
   definitions.insert(more.definitions.begin(), more.definitions.end());
 }

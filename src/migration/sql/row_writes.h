@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "migration/sql/dialect.h"
+#include "migration/sql/dynamic_sql.h"
 #include "migration/sql/object_name.h"
 
 namespace syzygy::migration {
@@ -54,7 +55,8 @@ struct RowWrites {
   std::vector<RowWrite> writes;
   NamesRead shared;                     // outside the writes, from where a variable can pass it to any of them
   std::set<std::string> old_fields;     // likewise; as in RowWrite
-  std::set<std::string> dynamic_drops;  // the strings that may drop a table or column, if they are executed
+  bool has_drop_in_string = false;      // of a table or column, as dynamic SQL has
+  std::set<BuiltString> dynamic_drops;  // the whole strings with such a drop
   std::map<ObjectName, CodeDefinition> definitions;  // of routines, views and triggers, without their schemas
 
   void add(const RowWrites& more);

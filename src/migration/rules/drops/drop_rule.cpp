@@ -137,7 +137,7 @@ class Questions {
     DropQuestion question{.migration = migration_at(site), .place = site.place, .drop = migration_at(drop.site)};
     advise(options_.dialect, migrations_, history_, drop, doubt, question);
     question.problem += dropping.remark;
-    if (doubt.lossy_copy != nullptr) question.lossy_copy = migration_at(doubt.lossy_copy->site);
+    if (doubt.lossy_copy != nullptr && !drop.is_guess) question.lossy_copy = migration_at(doubt.lossy_copy->site);
     const Migration& migration = migrations_[question.migration];
     if (site.order == drop.site.order) {
       question.names = dropping.names;

@@ -51,6 +51,11 @@ const KnownTable* Holders::known(HolderId table) const {
   return dialect_ == Dialect::kPostgres ? schema_.table(holders_[table].name) : nullptr;
 }
 
+bool Holders::may_have(HolderId table, const KnownTable* definition, const std::string& column) const {
+  return definition == nullptr || definition->column(column) != nullptr ||
+         names_.guarded_drops.contains({table, column});
+}
+
 // A table shares its rows with its parents and its partitions.
 void Holders::add_relatives(HolderId table, std::set<HolderId>& tables) {
   const KnownTable* first = schema_.find_table(holders_[table].name);
@@ -82,8 +87,7 @@ Reading Holders::resolve(const NamesRead& names, std::optional<HolderId> own, st
   for (const HolderId id : tables) {
     const KnownTable* table = known(id);
     for (const std::string& name : names.columns) {
-      if (table == nullptr || table->column(name) != nullptr || names_.guarded_drops.contains({id, name}))
-        reading.named.insert(column(id, name));
+      if (may_have(id, table, name)) reading.named.insert(column(id, name));
     }
   }
   return reading;

@@ -34,6 +34,9 @@ class Holders {
   [[nodiscard]] std::vector<HolderId> tables() const;
   // Nullptr unless all of its columns are known.
   [[nodiscard]] const KnownTable* known(HolderId table) const;
+  [[nodiscard]] bool may_have(HolderId table, const std::string& column) const {
+    return may_have(table, known(table), column);
+  }
   // Whether it was dropped, and nothing has taken its name. The schema still lists what a CASCADE has dropped.
   [[nodiscard]] bool is_vacant(const ObjectName& table) const { return names_.vacant_tables.contains(folded(table)); }
   [[nodiscard]] bool is_vacant(HolderId table, const std::string& column) const {
@@ -55,6 +58,7 @@ class Holders {
  private:
   [[nodiscard]] std::string folded(const std::string& name) const;
   [[nodiscard]] ObjectName folded(const ObjectName& name) const;
+  [[nodiscard]] bool may_have(HolderId table, const KnownTable* definition, const std::string& column) const;
   void forget(HolderId id);
   void add_relatives(HolderId table, std::set<HolderId>& tables);
 

@@ -120,6 +120,7 @@ struct Removal {
   std::vector<HolderId> parts = {};      // the columns that have values of their own; empty if they are not known
   std::optional<std::string> type = {};  // of a column, if it is known
   bool is_uncopied = false;              // by a SQLite rebuild that keeps the column
+  bool is_guess = false;                 // dynamic SQL may mean another table
 };
 
 // What the statements read that have a comment for `copy-loses-writes`, or for a rule that stands for it.

@@ -22,13 +22,11 @@ bool stores_query(const Action& action) {
   return action.is<op::CreateTable>() && action.is<op::Query>() && (query == nullptr || !query->no_data);
 }
 
-std::vector<Action> actions_in_strings(const std::set<std::string>& strings) {
+std::vector<Action> actions_in(const std::string& sql) {
   std::vector<Action> actions;
-  for (const std::string& text : strings) {
-    for (const Statement& one : split_statements(Dialect::kPostgres, text, "").value_or(std::vector<Statement>{})) {
-      const Analysis analysis = analyze_statement(Dialect::kPostgres, one.text);
-      actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
-    }
+  for (const Statement& one : split_statements(Dialect::kPostgres, sql, "").value_or(std::vector<Statement>{})) {
+    const Analysis analysis = analyze_statement(Dialect::kPostgres, one.text);
+    actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
   }
   return actions;
 }
@@ -158,6 +156,7 @@ class ActionTracer final : public Tracer {
     statement_.reset();
     code_.reset();
     writer_.reset();
+    has_read_strings_ = false;
     written_.clear();
     resolved_.clear();
   }
@@ -343,8 +342,7 @@ class ActionTracer final : public Tracer {
   void drop_column(const Action& action) {
     if (action.object.kind != ObjectKind::kTable) return;
     const HolderId table = holders_.table(action.object);
-    const KnownTable* known = holders_.known(table);
-    if (action.if_exists && known != nullptr && known->column(action.part) == nullptr) return;
+    if (action.if_exists && !holders_.may_have(table, action.part)) return;
     const HolderId id = holders_.column(table, action.part);
     if (action.of_rebuild) note_read_by_rebuild(id);
     swapped_[{table, action.part}] = id;
@@ -385,17 +383,29 @@ class ActionTracer final : public Tracer {
     if (in_release()) trace_.removals.push_back({Removal::Kind::kDynamicDrop, site_, action});
   }
 
-  // What a string of the block drops, should it be executed.
+  // What the strings of the statement drop, should they be executed.
   void note_drops_in_strings(const Action& dynamic) {
-    std::set<HolderId> dropped;
-    for (const Action& action : actions_in_strings(code().dynamic_drops)) {
-      if (action.object.kind != ObjectKind::kTable) continue;
-      for (const HolderId table : holders_.candidates(action.object)) {
-        if (action.is<op::Drop>()) dropped.insert(table);
-        if (action.is<op::DropColumn>()) dropped.insert(holders_.column(table, action.part));
+    std::map<HolderId, bool> is_certain;
+    for (const BuiltString& sql : code().dynamic_drops) {
+      for (const Action& action : actions_in(sql.value)) {
+        const std::vector<HolderId> dropped = dropped_by(action);
+        for (const HolderId id : dropped) is_certain[id] |= sql.is_exact && dropped.size() == 1;
       }
     }
-    for (const HolderId id : dropped) remove(Removal::Kind::kDrop, id, dynamic);
+    const std::size_t first = trace_.removals.size();
+    for (const auto& entry : is_certain) remove(Removal::Kind::kDrop, entry.first, dynamic);
+    for (Removal& one : std::span(trace_.removals).subspan(first)) one.is_guess = !is_certain[one.holder];
+  }
+
+  // A name without a schema may mean several tables. One that no migration has created is dynamic SQL's own.
+  std::vector<HolderId> dropped_by(const Action& action) {
+    std::vector<HolderId> dropped;
+    if (action.object.kind != ObjectKind::kTable || !action.is<op::Drop, op::DropColumn>()) return dropped;
+    for (const HolderId table : holders_.candidates(action.object)) {
+      if (schema_.exists(holder(table).name))
+        dropped.push_back(action.is<op::Drop>() ? table : holders_.column(table, action.part));
+    }
+    return dropped;
   }
 
   void remove(Removal::Kind kind, HolderId id, const Action& action, bool is_uncopied = false) {
@@ -492,7 +502,7 @@ class ActionTracer final : public Tracer {
       for (const Action& inner : *body) visit(inner, depth + 1);
     } else if (in_release()) {
       trace_.unread.push_back(site_);
-      if (action.is<op::HiddenCode>() && !code().dynamic_drops.empty()) {
+      if (action.is<op::HiddenCode>() && code().has_drop_in_string && !std::exchange(has_read_strings_, true)) {
         note_drops_in_strings(action);  // first, so that their more specific questions are shown
         note_dynamic_drop(action);
       }
@@ -532,6 +542,7 @@ class ActionTracer final : public Tracer {
   std::shared_ptr<const Writer> writer_;
   bool of_split_ = false;
   bool in_body_ = false;
+  bool has_read_strings_ = false;
   std::set<std::string> written_;   // the tables that its actions write
   std::set<std::string> resolved_;  // those whose writes are traced, since a name last changed
   std::map<HolderId, std::pair<Removal::Kind, Action>> erased_;
