@@ -1,6 +1,7 @@
 #include "workflow/check/git.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <ranges>
@@ -15,6 +16,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr const char* kRemoteHead = "refs/remotes/origin/HEAD";
+constexpr std::array kUsualBranches{"origin/main", "origin/master", "main", "master", "origin/trunk", "trunk"};
+constexpr std::array kRefPrefixes{"refs/", "refs/tags/", "refs/heads/", "refs/remotes/"};  // where git looks for a name
+
 struct Output {
   int code = -1;  // 127: it could not be started; -1: it was killed
   std::string text;
@@ -28,15 +33,21 @@ Output run(const std::vector<std::string>& command) {
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
 
-std::set<std::string> names_of(const std::string& listed) {
-  std::set<std::string> names;
+// Of output in which NUL ends each field.
+std::vector<std::string> fields_of(const std::string& listed) {
+  std::vector<std::string> fields;
   std::size_t start = 0;
   while (start < listed.size()) {
     const auto end = std::min(listed.find('\0', start), listed.size());
-    names.insert(listed.substr(start, end - start));
+    fields.push_back(listed.substr(start, end - start));
     start = end + 1;
   }
-  return names;
+  return fields;
+}
+
+std::set<std::string> names_of(const std::string& listed) {
+  const std::vector<std::string> names = fields_of(listed);
+  return {names.begin(), names.end()};
 }
 
 // The nearest directory with a .git entry, at or above the absolute path `start`; empty if there is none.
@@ -97,9 +108,9 @@ class Git {
     std::string left_at;
   };
   [[nodiscard]] Result<Base> base(const std::string& revision) const {
-    SYZYGY_TRY(check_work_tree());
     const Output commit = (*this)({"rev-parse", "--verify", "--quiet", "--end-of-options", revision + "^{commit}"});
     if (commit.code != 0) {
+      SYZYGY_TRY(check_work_tree());
       return failure(ErrorCode::kFailedPrecondition, "GIT_REVISION",
                      "unknown git revision \"" + ascii_excerpt(revision) +
                          "\"; fetch it first (a shallow checkout in CI may need fetch-depth: 0)");
@@ -108,25 +119,55 @@ class Git {
     return Base{first_line(commit.text), first_line(left.code == 0 ? left.text : commit.text)};
   }
 
-  [[nodiscard]] Result<std::set<std::string>> files(const std::vector<std::string>& words) const {
-    const Output listed = (*this)(words);
+  [[nodiscard]] Result<std::string> output_of(const std::vector<std::string>& words) const {
+    Output listed = (*this)(words);
     if (listed.code != 0) {
       return failure(ErrorCode::kFailedPrecondition, "GIT_FAILED",
                      "git " + words.front() + " failed in " + directory_ + "; run it manually to see the error");
     }
-    return names_of(listed.text);
+    return std::move(listed.text);
   }
 
-  [[nodiscard]] Result<std::set<std::string>> differing(const std::string& filter,
-                                                        const std::vector<std::string>& revisions) const {
-    std::vector<std::string> words = {"diff", "--name-only", "--relative", "--no-renames", "--diff-filter=" + filter,
-                                      "-z"};
+  // Between two revisions, or between one and the tracked files of the work tree.
+  [[nodiscard]] Result<BranchFiles> differences(const std::vector<std::string>& revisions) const {
+    std::vector<std::string> words = {"diff",         "--name-status",      "--relative",
+                                      "--no-renames", "--diff-filter=AMTD", "-z"};
     words.insert(words.end(), revisions.begin(), revisions.end());
     words.insert(words.end(), {"--", "."});
-    return files(words);
+    const auto listed = SYZYGY_TRY(output_of(words));
+    const std::vector<std::string> fields = fields_of(listed);
+    BranchFiles files;
+    for (std::size_t i = 0; i + 1 < fields.size(); i += 2) {
+      const std::string& status = fields[i];
+      if (status == "A") files.added.insert(fields[i + 1]);
+      if (status == "M" || status == "T") files.changed.insert(fields[i + 1]);
+      if (status == "D") files.removed.insert(fields[i + 1]);
+    }
+    return files;
   }
   [[nodiscard]] Result<std::set<std::string>> untracked() const {
-    return files({"ls-files", "--others", "--exclude-standard", "-z", "--", "."});
+    const auto listed = SYZYGY_TRY(output_of({"ls-files", "--others", "--exclude-standard", "-z", "--", "."}));
+    return names_of(listed);
+  }
+
+  // The branch that origin/HEAD points to, or else the first of the usual names that git resolves; empty if none.
+  [[nodiscard]] std::string default_branch() const {
+    std::vector<std::string> words = {"for-each-ref", "--format=%(refname)%00%(symref:short)%00", kRemoteHead};
+    for (const char* name : kUsualBranches) {
+      for (const char* prefix : kRefPrefixes) words.push_back(std::string(prefix) + name);
+    }
+    std::string listed = (*this)(words).text;
+    std::erase(listed, '\n');
+    const std::vector<std::string> fields = fields_of(listed);
+    std::map<std::string, std::string> targets;  // by ref; empty unless it is symbolic
+    for (std::size_t i = 0; i + 1 < fields.size(); i += 2) targets.emplace(fields[i], fields[i + 1]);
+    if (const auto head = targets.find(kRemoteHead); head != targets.end() && !head->second.empty())
+      return head->second;
+    for (const char* name : kUsualBranches) {
+      const auto has_it = [&](const char* prefix) { return targets.contains(std::string(prefix) + name); };
+      if (std::ranges::any_of(kRefPrefixes, has_it)) return name;
+    }
+    return {};
   }
 
   [[nodiscard]] Result<std::map<std::string, std::string>> contents(const std::string& commit,
@@ -155,29 +196,23 @@ class Git {
 Result<std::set<std::string>> changed_since(const std::string& directory, const std::string& revision) {
   const Git git(directory, "--since");
   const auto base = SYZYGY_TRY(git.base(revision));
-  auto changed = SYZYGY_TRY(git.differing("AMT", {base.left_at}));
-  auto untracked = SYZYGY_TRY(git.untracked());
-  changed.merge(untracked);
+  auto tracked = SYZYGY_TRY(git.differences({base.left_at}));
+  auto changed = SYZYGY_TRY(git.untracked());
+  changed.merge(tracked.added);
+  changed.merge(tracked.changed);
   return changed;
 }
 
 Result<BranchFiles> branch_files(const std::string& directory, const std::string& revision) {
   const Git git(directory, "--base");
   const auto base = SYZYGY_TRY(git.base(revision));
-  BranchFiles files;
-  struct Wanted {
-    const char* filter;
-    std::set<std::string>* into;
-  };
-  for (const auto& [filter, into] :
-       {Wanted{"A", &files.added}, Wanted{"MT", &files.changed}, Wanted{"D", &files.removed}}) {
-    *into = SYZYGY_TRY(git.differing(filter, {base.left_at}));
-  }
+  auto files = SYZYGY_TRY(git.differences({base.left_at}));
   auto untracked = SYZYGY_TRY(git.untracked());
   // git calls a file removed if a commit has removed it, even when it is back in the work tree.
   for (const std::string& name : untracked) (files.removed.erase(name) > 0 ? files.changed : files.added).insert(name);
-  const auto merged = SYZYGY_TRY(git.differing("A", {base.left_at, base.commit}));
-  files.merged = SYZYGY_TRY(git.contents(base.commit, merged));
+  if (base.left_at == base.commit) return files;
+  const auto of_base = SYZYGY_TRY(git.differences({base.left_at, base.commit}));
+  files.merged = SYZYGY_TRY(git.contents(base.commit, of_base.added));
   return files;
 }
 
@@ -214,19 +249,14 @@ std::optional<std::set<std::string>> merged_second(const std::string& directory,
 
 Result<std::string> default_base(const std::string& directory) {
   const Git git(directory, "syzygy check");
-  SYZYGY_TRY(git.check_work_tree());
+  const std::string branch = git.default_branch();
+  if (branch.empty()) SYZYGY_TRY(git.check_work_tree());
   for (const auto& [variable, prefix] :
        {std::pair{"GITHUB_BASE_REF", "origin/"}, std::pair{"CI_MERGE_REQUEST_DIFF_BASE_SHA", ""}}) {
     const char* value = std::getenv(variable);
     if (value != nullptr && *value != '\0') return prefix + std::string(value);
   }
-  std::vector<std::string> branches = {"origin/main", "origin/master", "main", "master", "origin/trunk", "trunk"};
-  if (const Output head = git({"symbolic-ref", "--quiet", "--short", "refs/remotes/origin/HEAD"}); head.code == 0) {
-    branches.insert(branches.begin(), first_line(head.text));
-  }
-  for (const std::string& branch : branches) {
-    if (git({"rev-parse", "--verify", "--quiet", branch + "^{commit}"}).code == 0) return branch;
-  }
+  if (!branch.empty()) return branch;
   return failure(
       ErrorCode::kFailedPrecondition, "GIT_REVISION",
       "cannot find the repository's default branch; pass the branch that this one will be merged into, as in "

@@ -117,7 +117,12 @@ class Check(unittest.TestCase):
         self.assertEqual(self.base(), "origin/develop")
         self.assertEqual(self.base(GITHUB_BASE_REF="release"), "origin/release")
         self.assertEqual(self.base(CI_MERGE_REQUEST_DIFF_BASE_SHA="HEAD"), "HEAD")
+        self.git("update-ref", "-d", "refs/remotes/origin/develop")
+        self.assertEqual(self.base(), "main")
         self.git("symbolic-ref", "--delete", "refs/remotes/origin/HEAD")
+        self.git("branch", "origin/master", "main")  # as `git fetch origin master:origin/master` does
+        self.assertEqual(self.base(), "origin/master")
+        self.git("branch", "--move", "origin/master", "master/old")
         self.git("branch", "--delete", "main")
         self.assertIn("--base", self.check(code=2))
 
