@@ -1,6 +1,5 @@
 // Optimised copies of the library code in which an unoptimised program spends most of its time. The linker takes the
 // first definition of an inline function or a template, so unoptimized.cmake puts this object before all others.
-#include <CLI/CLI.hpp>
 #include <functional>
 #include <set>
 #include <string>
@@ -32,10 +31,5 @@ namespace {
                                                                               <char, std::char_traits<char>>;
 [[gnu::used]] bool (std::ranges::less::* const kLessViews)(const std::string_view&, const std::string_view&) const =
     &std::ranges::less::operator();
-
-// Every start of syzygy declares the flags of all commands, and CLI11 compares each with the earlier ones.
-[[gnu::used]] CLI::Option* (CLI::App::* const kAddOption)(std::string, CLI::callback_t, std::string, bool,
-                                                          std::function<std::string()>) = &CLI::App::add_option;
-[[gnu::used]] CLI::Option* (CLI::App::* const kFindOption)(std::string) = &CLI::App::get_option_no_throw;
 
 }  // namespace

@@ -1,16 +1,12 @@
 # Shortens the builds that are made for testing. The folders in SYZYGY_UNOPTIMIZED are compiled at -O0 with precompiled system headers, which takes
-# less than half the time of -O1. Most tests wait for PostgreSQL or Python and run no slower. Included after all targets are defined.
+# less than half the time of -O1. Included after all targets are defined.
 set(SYZYGY_UNOPTIMIZED "" CACHE STRING "Top-level folders to compile at -O0 with precompiled headers; set by the presets")
 if(NOT SYZYGY_UNOPTIMIZED)
   return()
 endif()
 
-# The random tests and the simulations spend their time in these targets, so a build with tests optimises them, unless it optimises nothing.
-set(cpu_bound "^syzygy_(base|round|engine|fleet)|^(sim|round_random_test)$|planted_test$")
-option(SYZYGY_OPTIMIZE_MIGRATION "Also optimise src/migration, where only the long random tests spend their time; set by the long preset" OFF)
-if(SYZYGY_OPTIMIZE_MIGRATION)
-  string(APPEND cpu_bound "|^syzygy_migration")
-endif()
+# The tests spend their time in these targets, so a build with tests optimises them, unless it optimises nothing.
+set(cpu_bound "^syzygy_(base|round|engine|fleet|migration|cli_settings)|^(sim|round_random_test)$|planted_test$")
 if(NOT BUILD_TESTING OR CMAKE_CXX_FLAGS_DEBUG MATCHES "-O0")
   set(cpu_bound "^$")
 endif()
@@ -76,10 +72,9 @@ endif()
 
 syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
 
-# The tests start these programs thousands of times. Strings take a third of their time at -O0, and CLI11 most of their start.
+# The tests start these programs thousands of times. Strings take a third of their time at -O0.
 if(NOT cpu_bound STREQUAL "^$" AND "src" IN_LIST SYZYGY_UNOPTIMIZED AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_library(optimized_templates OBJECT EXCLUDE_FROM_ALL cmake/optimized_templates.cpp)
-  target_link_libraries(optimized_templates PRIVATE CLI11::CLI11)
   target_compile_options(optimized_templates PRIVATE -O2)
   set_target_properties(optimized_templates PROPERTIES UNITY_BUILD OFF)
   foreach(target IN LISTS targets)

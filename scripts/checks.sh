@@ -62,11 +62,11 @@ verify        | newest, on request | part of no-skips: syzygy verify with real c
 
 install_test_packages() { install_packages build run unit test demo "$@"; }
 
-# prepare_programs PRESET: for tests that run outside CTest. A sample is too short to repay the build of another tree than dev.
+# For tests that run outside CTest.
 prepare_programs() {
   install_test_packages
   say "building"
-  build_programs "$(size "$1" dev)"
+  build_programs dev
   scratch_in_memory
 }
 
@@ -74,7 +74,7 @@ check_test() { test_suite "$slow_labels|$costly_labels"; }
 
 # run_labelled LABEL: end-to-end tests that the check `test` leaves out for the cost of their tools.
 run_labelled() {
-  prepare_programs dev
+  prepare_programs
   run_tests dev --label-regex "^$1\$" --label-exclude "^($slow_labels)\$"
 }
 
@@ -140,7 +140,7 @@ build_released_client() {
 # A sample builds only the last release, and uses one store.
 check_upgrade() {
   local commit directories=()
-  prepare_programs dev
+  prepare_programs
   for commit in $(grep '^RECORD_FORMATS' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}' | tail -n "$(size +1 1)"); do
     build_released "$commit"
     directories+=("build/released/$commit")
@@ -155,12 +155,11 @@ check_upgrade() {
 
 # Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.
 check_no_skips() {
-  local preset selection=(--label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}")
-  preset=$(preset_for long)
+  local selection=(--label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}")
   install_test_packages
-  build "$preset" test_programs
-  [[ $(ctest --test-dir "build/$preset" --show-only "${selection[@]}") != *e2e_migrate_production* ]] || build_released_client
-  run_tests "$preset" "${selection[@]}"
+  build long test_programs
+  [[ $(ctest --test-dir build/long --show-only "${selection[@]}") != *e2e_migrate_production* ]] || build_released_client
+  run_tests long "${selection[@]}"
 }
 
 check_claims() {
@@ -170,16 +169,16 @@ check_claims() {
 }
 
 check_verify() {
-  prepare_programs dev
+  prepare_programs
   run_tests dev --label-regex '^verify$'
 }
 
 # Builds every target, so that the benchmarks keep compiling.
 check_long() {
   install_test_packages
-  build "$(preset_for long)"
+  build long
   [ -z "$sample" ] || export SYZYGY_WALK=${SYZYGY_WALK:-three parties, restart}  # one world of walk_test_long
-  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests "$(preset_for long)" --label-regex '^(long|planted)$' "${test_subset[@]}"
+  SYZYGY_LONG=1 SYZYGY_FIRST_SEED=$SYZYGY_SEED run_tests long --label-regex '^(long|planted)$' "${test_subset[@]}"
 }
 
 check_kill() { command_kill_loop --seed "$SYZYGY_SEED" ${sample:+--rounds 12}; }
@@ -194,19 +193,19 @@ check_fleet() {
 }
 
 check_team() {
-  prepare_programs long
+  prepare_programs
   in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-$(size 200 10)}" --seed "$SYZYGY_SEED"
 }
 
 check_steps() {
   install_packages tools
-  prepare_programs long
+  prepare_programs
   in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-$(size 60 2)}" --seed "$SYZYGY_SEED"
 }
 
 check_split() {
   local cases=${SYZYGY_SPLIT_CASES:-$(size 5000 150)}
-  prepare_programs long
+  prepare_programs
   in_venv -m tests.e2e.split_oracle --cases "$cases" --seed "$SYZYGY_SEED" --jobs "$jobs"
   in_venv -m tests.e2e.split_oracle.moves --cases $((cases / 5)) --seed "$SYZYGY_SEED"
   in_venv -m tests.e2e.split_oracle.patterns --cases $((cases / 5)) --seed "$SYZYGY_SEED"
@@ -224,7 +223,7 @@ build_pgbouncer() {
 
 # Prepared statements need PgBouncer 1.21, and Debian 12 has 1.18. SYZYGY_TEST_PGBOUNCER names a program of your own.
 check_pgbouncer() {
-  prepare_programs dev
+  prepare_programs
   if [ -z "${SYZYGY_TEST_PGBOUNCER:-}" ] && [ "$release" = 'debian 12' ]; then
     build_pgbouncer "$PWD/build/pgbouncer"
     export SYZYGY_TEST_PGBOUNCER=$PWD/build/pgbouncer/pgbouncer
@@ -233,58 +232,58 @@ check_pgbouncer() {
 }
 
 check_advice() {
-  prepare_programs long
+  prepare_programs
   in_venv -m tests.e2e.advice_oracle ${sample:+drop-column}
 }
 
 check_drops() {
-  prepare_programs long
+  prepare_programs
   in_venv -m tests.e2e.drop_oracle --releases "${SYZYGY_DROP_RELEASES:-$(size 1000 50)}" --seed "$SYZYGY_SEED"
 }
 
 check_backfill() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-$(size 2000 30)}" --seed "$SYZYGY_SEED"
 }
 
 check_restore() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.e2e.restore_oracle --cases "${SYZYGY_RESTORE_CASES:-$(size 1000 24)}" --seed "$SYZYGY_SEED" --jobs $((jobs * 2))
 }
 
 check_drift() {
-  prepare_programs dev
+  prepare_programs
   SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-$(size 500 40)} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
 }
 
 check_rows() {
-  prepare_programs dev
+  prepare_programs
   SYZYGY_ROWS_CASES=${SYZYGY_ROWS_CASES:-$(size 3000 40)} in_venv -m unittest -v tests.e2e.schema.test_{rows_oracle,rows}
 }
 
 # The cases mostly wait for leases and timeouts.
 check_faults() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.e2e.fault_oracle --seed "$SYZYGY_SEED" --jobs $((jobs * 16)) ${sample:+--sample 32}
 }
 
 check_formats() {
   install_packages java tools
-  prepare_programs dev
+  prepare_programs
   SYZYGY_FORMATS=${SYZYGY_FORMATS:-all} SYZYGY_FORMAT_CASES=${SYZYGY_FORMAT_CASES:-$(size 10 1)} in_venv -m unittest -v \
     tests.e2e.formats.test_oracle tests.e2e.formats.test_steps
 }
 
 check_capture() {
   install_packages rails
-  prepare_programs dev
+  prepare_programs
   SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic \
     tests.e2e.rails.test_project
 }
 
 run_frameworks() {
   install_packages java rails
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.frameworks --seed "$SYZYGY_SEED" "$@"
 }
 
@@ -299,7 +298,7 @@ check_frameworks_ci() { run_frameworks rails hibernate django --only syzygy --ch
 # Django 6 needs Python 3.12, which Debian 12 lacks. SYZYGY_TEST_PYTHON names one to use instead of conda-forge's.
 check_django() {
   local python=${SYZYGY_TEST_PYTHON:-python3}
-  prepare_programs dev
+  prepare_programs
   if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 12))'; then
     conda_install "$PWD/build/python" python=3.12
     python=$PWD/build/python/bin/python3
@@ -308,13 +307,13 @@ check_django() {
 }
 
 check_django_apps() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m unittest -v tests.e2e.django_packages.test_upgrades ${sample:+-k test_axes -k test_taggit}
 }
 
 check_mysql() {
   install_packages mysql
-  prepare_programs dev
+  prepare_programs
   in_venv -m unittest -v tests.e2e.mysql.test_rounds
 }
 
@@ -382,7 +381,7 @@ check_kubernetes() {
 check_wasm() {
   install_wasm_toolchain
   make_wasm_packages
-  prepare_programs long
+  prepare_programs
   # shellcheck disable=SC2086
   in_venv -m tests.wasm --cases "${SYZYGY_WASM_CASES:-$(size 300 20)}" --jobs "$jobs" --record build/wasm/native-results.json \
     ${sample:+--projects 0 --only scenarios tests} ${SYZYGY_WASM_OPTIONS:-}

@@ -35,7 +35,7 @@ demo_from_source() {
 }
 
 command_kill_loop() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.e2e.kill_loop "$@"
 }
 
@@ -61,7 +61,7 @@ command_bench() {
 }
 
 command_compare() {
-  prepare_programs dev
+  prepare_programs
   in_venv -m tests.e2e.support.tools migration-tools
   in_venv -m tests.compare.run
 }
