@@ -55,8 +55,8 @@ run_tests() {
   local preset=$1 log=build/$1/Testing/Temporary/LastTestsFailed.log failed
   shift
   install_tools "$(labels_of "$preset" "$@")"
-  # The tests write no bytecode, and each of their hundreds of manage.py processes would compile the client again.
-  python3 -m compileall -qq client/python/syzygy_client >/dev/null || true
+  # The tests write no bytecode, and each of their hundreds of processes would compile the same modules again.
+  python3 -m compileall -qq -x /fixtures/ client/python/syzygy_client tests/e2e tests/corpus >/dev/null || true
   scratch_in_memory
   rm -f "$log"
   GTEST_BRIEF=1 ctest --test-dir "build/$preset" --output-on-failure --parallel $((jobs * 3)) --no-tests=error \

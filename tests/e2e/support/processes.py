@@ -49,7 +49,7 @@ class ScratchDirectory:
     def __init__(self, prefix: str) -> None:
         self.path = tempfile.mkdtemp(prefix=f"syzygy-{prefix}-")
         # It waits for the end of a pipe that only this process holds. Servers that die with us may still write for a moment.
-        sweep = 'cat >/dev/null; for _ in 1 2 3 4 5 6 7 8 9 10; do rm -rf "$0" 2>/dev/null && exit; sleep 1; done'
+        sweep = 'read -r _; for _ in 1 2 3 4 5 6 7 8 9 10; do { [ ! -e "$0" ] || rm -rf "$0" 2>/dev/null; } && exit; sleep 1; done'
         self._sweeper = subprocess.Popen(["sh", "-c", sweep, self.path], stdin=subprocess.PIPE, start_new_session=True)
 
     def close(self) -> None:
