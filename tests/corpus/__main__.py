@@ -1,5 +1,6 @@
 """Runs the migration histories of public projects through the program that $SYZYGY names. ./dev check corpus builds it and runs this.
 
+SYZYGY_CORPUS="guac umami"  the arguments that ./dev check corpus passes; to compare two programs, give each "--list FILE"
 SYZYGY_CORPUS_CLONES=DIR    read the clones DIR/OWNER/NAME, bare or not, instead of downloading
 SYZYGY_RELEASED=PROGRAM     also require that program's plan hashes and stages
 SYZYGY_SEED=N               chooses the generated rows, and the projects of --sample

@@ -1,6 +1,9 @@
 """Runs a release on generated rows twice: as a plain replay, and in two stages with both releases' code between them.
 
 The replay runs old code, the migration, and then new code. What succeeds there must succeed between the stages, and leave the same rows.
+The tables that the migration names, and their parents, are filled from the catalogue. Each release's SELECT, INSERT, UPDATE and DELETE are derived
+from the schema before and after. Under row security, a role may see the rows that it sees before or after the migration, and must see those that
+it sees at both times.
 """
 
 from collections.abc import Iterator

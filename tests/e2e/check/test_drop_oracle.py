@@ -1,4 +1,7 @@
-"""Releases lose no write unless a fix has said so, for a part of those that ./dev check drops tries. See drop_oracle/."""
+"""Releases lose no write unless a fix has said so, for a part of those that ./dev check drops tries. See drop_oracle/.
+
+It runs one release of each kind, and follows fixes only for the fill, the conversion and the data change.
+"""
 
 import os
 import unittest

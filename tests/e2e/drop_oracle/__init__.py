@@ -2,7 +2,8 @@
 
 Releases are composed at random from additions, copies, data changes and drops. Some are written as the manual says, and most carelessly.
 Nothing here predicts the verdict: the fixes are followed, and each draft that passes runs on PostgreSQL, where a ledger of old and new code's
-writes is the judge.
+writes is the judge: in the end, each row must have its last acknowledged write, unless a fix has named the loss of that release's writes.
+Two branches are also deployed together, and one branch in two parts. The summary counts the advice that was not followed.
 
     places        where code keeps a value, and the SQL that reads, writes, copies and drops it
     changes       what a release does to one value: moves and drops
