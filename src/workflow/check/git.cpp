@@ -249,7 +249,7 @@ std::optional<std::set<std::string>> merged_second(const std::string& directory,
 
 Result<std::string> default_base(const std::string& directory) {
   const Git git(directory, "syzygy check");
-  const std::string branch = git.default_branch();
+  std::string branch = git.default_branch();
   if (branch.empty()) SYZYGY_TRY(git.check_work_tree());
   for (const auto& [variable, prefix] :
        {std::pair{"GITHUB_BASE_REF", "origin/"}, std::pair{"CI_MERGE_REQUEST_DIFF_BASE_SHA", ""}}) {
