@@ -296,6 +296,24 @@ TEST(DropRule, ErasingWhatWasCopiedCountsAsADrop) {
   EXPECT_EQ(asked({post("UPDATE contacts SET id = users.id FROM users; DELETE FROM users WHERE active")}), "");
 }
 
+TEST(DropRule, AcceptingLostWritesDoesNotAcceptARemovalAheadOfItsCopy) {
+  const std::string fired = trigger("copy", "AFTER UPDATE ON notes", "INSERT INTO contacts SELECT id, fax FROM users;");
+  const std::string lost_writes = "-- syzygy:ignore copy-loses-writes because nothing writes them\n";
+  const std::string lost_values = "-- syzygy:ignore dropped-data because nothing needs them\n";
+  const auto is_first = HasSubstr("the removed values never reach the copy");
+  for (const char* copy : {"UPDATE notes SET body = ''", "INSERT INTO contacts SELECT id, number FROM numbers"}) {
+    for (const char* removal : {"DELETE FROM users", "UPDATE users SET fax = NULL", "ALTER TABLE users DROP fax"}) {
+      SCOPED_TRACE(std::string(copy) + "; " + removal);
+      EXPECT_THAT(asked({post(copy), pre(removal)}, {fired}), is_first);
+      EXPECT_THAT(asked({post(copy), pre(lost_writes + removal)}, {fired}), is_first);
+      EXPECT_THAT(asked({post(lost_writes + copy), pre(removal)}, {fired}), is_first);
+      EXPECT_EQ(asked({post(copy), pre(lost_writes + lost_values + removal)}, {fired}), "");
+      EXPECT_EQ(asked({post(copy), post(lost_writes + removal)}, {fired}), "");
+      EXPECT_EQ(asked({pre(copy), pre(lost_writes + removal)}, {fired}), "");
+    }
+  }
+}
+
 TEST(DropRule, ExemptsACopyIntoATableThatTheDropsTransactionCreates) {
   const std::string archive = "DROP VIEW numbers; CREATE TABLE kept AS SELECT id, fax FROM users;";
   EXPECT_EQ(asked({post(archive + "ALTER TABLE users DROP fax")}), "");
@@ -510,10 +528,11 @@ struct HandWrittenMove {
   std::string fill = "INSERT INTO faxes SELECT id, fax FROM users WHERE fax IS NOT NULL ON CONFLICT DO NOTHING";
   std::string end = post("DROP TRIGGER forth ON users; DROP TRIGGER back ON faxes; ALTER TABLE users DROP fax");
 
-  [[nodiscard]] bool passes() const {
+  [[nodiscard]] bool passes() const { return problem().empty(); }
+  [[nodiscard]] std::string problem() const {
     const std::string triggers =
         trigger("forth", events, forward) + trigger("back", "AFTER INSERT OR UPDATE ON faxes FOR EACH ROW", back);
-    return asked({pre(table), pre(before), pre(triggers), pre(fill), end}).empty();
+    return asked({pre(table), pre(before), pre(triggers), pre(fill), end});
   }
 };
 
@@ -550,6 +569,17 @@ TEST(DropRule, AColumnIsCarriedByAWholeFillAndTriggersInBothDirections) {
                    .passes());
 }
 
+TEST(DropRule, AcceptingLostWritesDoesNotAcceptThatATriggerErasesTheCopy) {
+  const auto after = [](const std::string& sql) { return HandWrittenMove{.end = post(sql)}.problem(); };
+  const std::string lost_writes = "-- syzygy:ignore copy-loses-writes because nothing writes them\n";
+  const std::string erasure = "UPDATE users SET fax = NULL";
+  EXPECT_THAT(after(erasure), HasSubstr("a trigger passes that change on to table faxes"));
+  EXPECT_THAT(after(lost_writes + erasure), HasSubstr("the copy loses them too"));
+  EXPECT_EQ(after("-- syzygy:ignore dropped-data because nothing needs them\n" + erasure), "");
+  EXPECT_EQ(after("DROP TRIGGER forth ON users;" + erasure), "");
+  EXPECT_EQ(after(lost_writes + "TRUNCATE users"), "");  // fires no trigger
+}
+
 TEST(DropRule, ATableIsCarriedOnlyWithEveryColumnAndItsDeletes) {
   const auto with = [](const std::string& events, const std::string& earlier) {
     const std::string triggers =
@@ -564,7 +594,8 @@ TEST(DropRule, ATableIsCarriedOnlyWithEveryColumnAndItsDeletes) {
   };
   EXPECT_EQ(with("INSERT OR UPDATE OR DELETE", ""), "");
   EXPECT_THAT(with("INSERT OR UPDATE", ""), HasSubstr("drops table notes"));
-  EXPECT_THAT(with("INSERT OR UPDATE OR DELETE", "ALTER TABLE notes ADD author text"), HasSubstr("drops table notes"));
+  EXPECT_THAT(with("INSERT OR UPDATE OR DELETE", "ALTER TABLE notes ADD author text"),
+              AllOf(HasSubstr("drops table notes"), HasSubstr("nothing copies column author")));
 }
 
 TEST(DropRule, TriggersWithinARowMustRunBeforeTheWrite) {

@@ -37,6 +37,10 @@ class DropTest(unittest.TestCase):
         seed = 90417
         self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [242]) if outcome.violation], [])
 
+    def test_no_fix_deletes_rows_ahead_of_the_trigger_that_copies_them(self):
+        seed = 48157
+        self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [960]) if outcome.violation], [])
+
 
 class LedgerTest(unittest.TestCase):
     """The oracle can fail: each release has a declaration that is not true."""

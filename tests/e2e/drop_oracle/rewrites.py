@@ -77,7 +77,7 @@ def _by_rename(change: Change, fix: str) -> None:
 
 
 _REWRITES: dict[str, Callable[[Change, str], None]] = {
-    r"triggers copy in both directions|current with a trigger": _by_triggers,
+    r"triggers copy in both directions|current with a trigger|once the triggers exist": _by_triggers,
     r"several releases|later release": _by_code,
     r"in one migration|copy the values with an UPDATE|copy every row:": _by_split,
     r"a new name": _under_new_name,

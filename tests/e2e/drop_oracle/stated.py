@@ -13,10 +13,11 @@ _PHRASES = {
     r"new code has written|overwrite new code's values": Writers.NEW,
 }
 _IN_USE = r"new code has written|whose rows old or new code may depend on"
+_OTHER_COLUMN = "nothing copies column pinned"  # which no code writes
 
 
 def stated_losses(change: Change, verdict: Verdict, is_together: bool) -> Writers:
-    answers = [one for one in verdict.draft.answers if change.owner in one.problem.text]
+    answers = [one for one in verdict.draft.answers if change.owner in one.problem.text and _OTHER_COLUMN not in one.problem.text]
     if change.is_in_place:
         return _of_data_change(change, answers, verdict)
     if change.schedule is Schedule.IN_PARTS and any(re.search(_IN_USE, one.problem.text) for one in answers):

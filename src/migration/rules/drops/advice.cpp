@@ -23,8 +23,19 @@ constexpr const char* kCopyBothWays =
 // Without the row locks, the copy can bring back a value that is removed while it runs.
 constexpr const char* kCopyLockedRows =
     "let your own triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
+constexpr const char* kMissNoRow =
+    "copy every row once the triggers exist, with a plain statement that has no LIMIT and no condition on other "
+    "columns";
 constexpr const char* kCopyBack = "give the expression with which a trigger computes the old column from the new one";
 constexpr const char* kAlterInstead = "keep the table, and make the change with ALTER TABLE";
+
+std::string listed(std::vector<std::string> names) {
+  if (names.size() > kLeftBehindNamedMax + 1) {
+    names[kLeftBehindNamedMax] = "and " + std::to_string(names.size() - kLeftBehindNamedMax) + " more";
+    names.resize(kLeftBehindNamedMax + 1);
+  }
+  return join_text(names, ", ");
+}
 
 // Empty if the type stays. A cast to a text type is left to the server, because an explicit one truncates.
 std::string retype_sql(const DroppedColumn& dropped, const Holder& successor) {
@@ -66,6 +77,20 @@ class Wording {
         question.instead = edit_fix("copy every row: remove each LIMIT, and each condition on other columns");
         question.is_specific = true;
         return;
+      case Doubt::Kind::kRemovedFirst:
+        question.problem = act() + " before the deployment, but " + there() + " copies it to " + other() +
+                           " only after the deployment, so the removed values never reach the copy";
+        question.instead = edit_fix("move the statement to a post_deploy migration, which runs after the copy");
+        question.is_specific = true;
+        return;
+      case Doubt::Kind::kErasesCopy:
+        question.problem = act() + ", and a trigger passes that change on to " + other() + ", where " + there() +
+                           " has copied the values, so the copy loses them too";
+        question.instead = edit_fix("drop the trigger before this statement runs");
+        question.is_specific = true;
+        return;
+      case Doubt::Kind::kColumnsLeft:
+        return write_columns_left(question);
       case Doubt::Kind::kCopiedEarlier:
         return write_earlier_copy(question);
       case Doubt::Kind::kCopyEnded:
@@ -111,6 +136,16 @@ class Wording {
     return file == run.script->path ? file + ":" + std::to_string(doubt_.site.place.line) : file;
   }
 
+  void write_columns_left(DropQuestion& question) const {
+    std::vector<std::string> names;
+    for (const HolderId id : doubt_.left) names.push_back(holder(id).column);
+    const std::string columns = (names.size() > 1 ? "columns " : "column ") + listed(std::move(names));
+    question.problem = act() + ". Triggers keep a copy of its other columns current, but nothing copies " + columns;
+    question.question = question_about(kDroppedData.ruling, columns + " of " + removed());
+    question.instead = edit_fix("add " + columns + " to the copy, and to the triggers in both directions");
+    question.is_specific = true;
+  }
+
   void write_earlier_copy(DropQuestion& question) const {
     const bool is_guess = doubt_.other == holder(drop_.holder).table;  // as when dynamic SQL computes the name
     question.answer = &kCopyLosesWrites;
@@ -146,11 +181,7 @@ class Wording {
         left.push_back("column " + name);
     }
     left.insert(left.end(), handover.left.begin(), handover.left.end());
-    if (left.size() > kLeftBehindNamedMax + 1) {
-      left[kLeftBehindNamedMax] = "and " + std::to_string(left.size() - kLeftBehindNamedMax) + " more";
-      left.resize(kLeftBehindNamedMax + 1);
-    }
-    return left.empty() ? "" : ". These are lost too, unless the release recreates them: " + join_text(left, ", ");
+    return left.empty() ? "" : ". These are lost too, unless the release recreates them: " + listed(std::move(left));
   }
 
   void write_handover(DropQuestion& question) const {
@@ -199,14 +230,19 @@ class Wording {
 
   void write_copy(DropQuestion& question) const {
     question.answer = &kCopyLosesWrites;
-    const auto is_two_way = [](const Copy& one) { return one.is_forwarded && one.is_copied_back; };
-    const char* gap = std::ranges::all_of(doubt_.copies, is_two_way) ? "The triggers may miss some rows"
-                                                                     : "No triggers keep both current";
+    const bool is_two_way =
+        std::ranges::all_of(doubt_.copies, [](const Copy& one) { return one.is_forwarded && one.is_copied_back; });
+    const char* gap = is_two_way ? "The triggers may miss some rows" : "No triggers keep both current";
     question.problem = act() + ", which " + there() + " reads to write " + other() + ". " + gap +
                        ", so a write during the rollout can be lost";
     question.question = "May writes to " + removed() + " or its copy be lost during the rollout?";
     const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
     question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);
+    if (is_two_way) {
+      const bool is_table = holder(drop_.holder).table == drop_.holder;
+      question.instead =
+          edit_fix(std::string(kMissNoRow) + (is_table ? ", and let the triggers copy each DELETE" : ""));
+    }
     question.archive = way_to_archive();
     const Flow& copy = *doubt_.copies.front().flow;
     if (copy.writer && copy.writer->way_to_move && trace_.runs[copy.site.run].migration == question.migration &&

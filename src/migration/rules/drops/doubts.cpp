@@ -54,8 +54,16 @@ std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
   }
   if (!doubt) return std::nullopt;
 
-  const auto carried = [&](HolderId part) { return is_carried(part, drop); };
-  if (!is_handed_over && !drop.parts.empty() && std::ranges::all_of(drop.parts, carried)) return std::nullopt;
+  if (!is_handed_over && !doubt->spoils_copy() && !drop.parts.empty()) {
+    std::vector<HolderId> left = drop.parts;
+    const bool carries_some = std::erase_if(left, [&](HolderId part) { return is_carried(part, drop); }) > 0;
+    if (left.empty()) return std::nullopt;
+    const auto is_copied = [&](HolderId part) { return !copies_of(part).empty(); };
+    if (carries_some && doubt->lossy_copy == nullptr && std::ranges::none_of(left, is_copied)) {
+      doubt->kind = Doubt::Kind::kColumnsLeft;
+      doubt->left = std::move(left);
+    }
+  }
 
   doubt->is_declared = is_declared(drop.holder, [&](std::size_t migration) { return release_.contains(migration); });
   return doubt;
@@ -175,6 +183,21 @@ bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
   return !flow.by_trigger || std::ranges::none_of(entries_of(trace_.triggers, holder(drop.holder).table), is_routine);
 }
 
+// The plan lets a pre-deploy migration overtake a post-deploy one that does not name its table, although that one may
+// read the table through a trigger or a view.
+bool Judge::is_overtaken(const Copy& copy, const Removal& drop) const {
+  const Flow& flow = *copy.flow;
+  return copy.has_values && flow.writer && flow.site.order < drop.site.order && trace_.is_late(flow.site) &&
+         trace_.runs[drop.site.run].stage == Stage::kPreDeploy;
+}
+
+// The triggers of split are meant to follow every change.
+bool Judge::is_erased(const Copy& copy, const Removal& drop) const {
+  if (drop.kind == Removal::Kind::kDrop || drop.action.is<op::Truncate, op::AlterColumnType>()) return false;
+  return passes_on(drop.holder, copy.destination, drop.kind == Removal::Kind::kDelete,
+                   [&](const Trigger& trigger) { return !trigger.of_split && is_active(trigger, drop.site); });
+}
+
 // ---- carried, and declared
 
 // Whether the triggers that count copy every INSERT and every UPDATE.
@@ -276,6 +299,13 @@ std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
     });
     copy.is_copied_back = passes_on(copy.destination, drop.holder, false, lasting);
     if (doubt.lossy_copy == nullptr && loses_writes(copy, drop)) doubt.lossy_copy = copy.flow;
+  }
+  const auto is_spoiled = [&](const Copy& one) { return is_overtaken(one, drop) || is_erased(one, drop); };
+  if (const auto spoiled = std::ranges::find_if(doubt.copies, is_spoiled); spoiled != doubt.copies.end()) {
+    doubt.kind = is_overtaken(*spoiled, drop) ? Doubt::Kind::kRemovedFirst : Doubt::Kind::kErasesCopy;
+    doubt.site = spoiled->flow->site;
+    doubt.other = spoiled->destination;
+    std::iter_swap(doubt.copies.begin(), spoiled);
   }
   return doubt;
 }

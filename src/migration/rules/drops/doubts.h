@@ -30,6 +30,9 @@ struct Doubt {
   enum class Kind : std::uint8_t {
     kCopied,         // by the release, and no triggers keep both places current
     kPartlyCopied,   // only from some rows
+    kRemovedFirst,   // before the deployment, although the release copies them after it
+    kErasesCopy,     // a trigger passes their removal on
+    kColumnsLeft,    // triggers carry only the table's other columns
     kCopiedEarlier,  // before the deployment of an earlier release, once
     kCopyEnded,      // triggers kept an earlier release's copy current, and no longer do
     kHandedOver,     // another relation takes the table's name
@@ -44,9 +47,13 @@ struct Doubt {
   HolderId other = 0;                // the copy's destination, or the addition
   std::vector<Copy> copies = {};     // the release's; the first is at `site`
   const Flow* lossy_copy = nullptr;  // one of them that evidently moves the values, without triggers in both directions
+  std::vector<HolderId> left = {};   // of kColumnsLeft
   std::string trigger = {};          // of kWrittenInto
   bool archive_needs_lock = false;   // running code may write the source even after the deployment
   bool is_declared = false;          // by a comment on a copy
+
+  // The values are lost even if nothing writes during the rollout.
+  [[nodiscard]] bool spoils_copy() const { return kind == Kind::kRemovedFirst || kind == Kind::kErasesCopy; }
 };
 
 class Judge {
@@ -69,6 +76,8 @@ class Judge {
   [[nodiscard]] bool loses_writes(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_archive(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool counts_against(const Copy& copy, const Removal& drop) const;
+  [[nodiscard]] bool is_overtaken(const Copy& copy, const Removal& drop) const;
+  [[nodiscard]] bool is_erased(const Copy& copy, const Removal& drop) const;
 
   [[nodiscard]] bool passes_on(HolderId from, HolderId to, bool with_deletes, const TriggerFilter& counts) const;
   [[nodiscard]] bool lasts_through_rollout(const Trigger& trigger) const;

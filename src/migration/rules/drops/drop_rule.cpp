@@ -36,6 +36,9 @@ bool may_remove_values(Dialect dialect, const Migration& migration) {
   });
 }
 
+// A comment that accepts the loss of writes does not cover whatever else dynamic SQL drops, or a spoiled copy.
+bool is_about_writes(const Doubt& doubt) { return doubt.kind != Doubt::Kind::kUnknownObject && !doubt.spoils_copy(); }
+
 // Collects the doubts about each statement of an author, and leaves out those that a comment answers.
 class Questions {
  public:
@@ -45,7 +48,7 @@ class Questions {
 
   void add(const Removal& drop) {
     std::optional<Doubt> doubt = judge_.doubt_about(drop);
-    if (doubt && doubt->is_declared) doubt.reset();
+    if (doubt && doubt->is_declared && is_about_writes(*doubt)) doubt.reset();
     if (!doubt && !drop.action.is<op::Drop, op::DropColumn>()) return;
     const Run& run = trace_.runs[drop.site.run];
     AuthorsFile& file = files_.try_emplace(run.first_step, options_.dialect, *run.original).first->second;
@@ -88,16 +91,15 @@ class Questions {
     for (auto& [drop, doubt] : std::exchange(dropping.doubts, {})) {
       const std::string name = dropping.objects > 1 ? name_of(*drop) : "";
       bool may_discard = false;
-      bool may_lose_writes = false;
+      bool may_lose_writes = doubt.is_declared;
       for (const Declaration& one : declarations) {
         if (name.empty() || mentions(one.reason, name)) (one.is_about_copy ? may_lose_writes : may_discard) = true;
       }
-      // A comment about one copy does not cover whatever else dynamic SQL drops.
-      const bool is_unnamed = doubt.kind == Doubt::Kind::kUnknownObject;
-      if ((may_lose_writes && !is_unnamed) || (may_discard && doubt.lossy_copy == nullptr)) continue;
-      if (may_discard && doubt.kind == Doubt::Kind::kPartlyCopied) doubt.kind = Doubt::Kind::kCopied;
+      if (may_discard && (doubt.kind == Doubt::Kind::kPartlyCopied || doubt.spoils_copy()))
+        doubt.kind = Doubt::Kind::kCopied;
+      if ((may_lose_writes && is_about_writes(doubt)) || (may_discard && doubt.lossy_copy == nullptr)) continue;
       if (!name.empty()) append_item(dropping.names, ", ", name);
-      if (!declarations.empty() && !is_unnamed) {
+      if (!declarations.empty() && is_about_writes(doubt)) {
         dropping.remark = may_discard ? ". The drop's ignore comment accepts only that the source is discarded"
                                       : ". The reason of the ignore comment does not name " + dropping.names;
       }
