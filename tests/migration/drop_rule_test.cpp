@@ -573,11 +573,28 @@ TEST(DropRule, AcceptingLostWritesDoesNotAcceptThatATriggerErasesTheCopy) {
   const auto after = [](const std::string& sql) { return HandWrittenMove{.end = post(sql)}.problem(); };
   const std::string lost_writes = "-- syzygy:ignore copy-loses-writes because nothing writes them\n";
   const std::string erasure = "UPDATE users SET fax = NULL";
-  EXPECT_THAT(after(erasure), HasSubstr("a trigger passes that change on to table faxes"));
+  EXPECT_THAT(after(erasure), HasSubstr("trigger forth passes that change on to table faxes"));
   EXPECT_THAT(after(lost_writes + erasure), HasSubstr("the copy loses them too"));
   EXPECT_EQ(after("-- syzygy:ignore dropped-data because nothing needs them\n" + erasure), "");
   EXPECT_EQ(after("DROP TRIGGER forth ON users;" + erasure), "");
   EXPECT_EQ(after(lost_writes + "TRUNCATE users"), "");  // fires no trigger
+}
+
+TEST(DropRule, OnlyATriggerThatChangesTheCopyErasesIt) {
+  const auto erases = [](const std::string& event, const std::string& body, const std::string& removal) {
+    return asked({pre(trigger("follow", "AFTER " + event + " ON users FOR EACH ROW", body)),
+                  pre("INSERT INTO contacts SELECT id, fax FROM users"), post(removal)})
+        .contains("the copy loses them too");
+  };
+  const std::string update = "UPDATE contacts SET number = NEW.fax WHERE id = NEW.id;";
+  EXPECT_TRUE(erases("UPDATE", update, "UPDATE users SET fax = NULL"));
+  EXPECT_FALSE(erases("UPDATE OF phone", update, "UPDATE users SET fax = NULL"));
+  EXPECT_FALSE(erases("UPDATE", update, "DELETE FROM users"));
+  EXPECT_TRUE(erases("DELETE", "DELETE FROM contacts WHERE id = OLD.id;", "DELETE FROM users"));
+  EXPECT_FALSE(erases("DELETE", "INSERT INTO contacts VALUES (OLD.id, OLD.fax);", "DELETE FROM users"));
+  EXPECT_FALSE(erases("DELETE",
+                      "INSERT INTO contacts VALUES (OLD.id, OLD.fax) ON CONFLICT (id) DO UPDATE SET number = OLD.fax;",
+                      "DELETE FROM users"));
 }
 
 TEST(DropRule, ATableIsCarriedOnlyWithEveryColumnAndItsDeletes) {

@@ -23,9 +23,6 @@ constexpr const char* kCopyBothWays =
 // Without the row locks, the copy can bring back a value that is removed while it runs.
 constexpr const char* kCopyLockedRows =
     "let your own triggers copy in both directions until the drop, and copy every row with SELECT ... FOR SHARE";
-constexpr const char* kMissNoRow =
-    "copy every row once the triggers exist, with a plain statement that has no LIMIT and no condition on other "
-    "columns";
 constexpr const char* kCopyBack = "give the expression with which a trigger computes the old column from the new one";
 constexpr const char* kAlterInstead = "keep the table, and make the change with ALTER TABLE";
 
@@ -78,17 +75,8 @@ class Wording {
         question.is_specific = true;
         return;
       case Doubt::Kind::kRemovedFirst:
-        question.problem = act() + " before the deployment, but " + there() + " copies it to " + other() +
-                           " only after the deployment, so the removed values never reach the copy";
-        question.instead = edit_fix("move the statement to a post_deploy migration, which runs after the copy");
-        question.is_specific = true;
-        return;
       case Doubt::Kind::kErasesCopy:
-        question.problem = act() + ", and a trigger passes that change on to " + other() + ", where " + there() +
-                           " has copied the values, so the copy loses them too";
-        question.instead = edit_fix("drop the trigger before this statement runs");
-        question.is_specific = true;
-        return;
+        return write_spoiled_copy(question);
       case Doubt::Kind::kColumnsLeft:
         return write_columns_left(question);
       case Doubt::Kind::kCopiedEarlier:
@@ -134,6 +122,21 @@ class Wording {
     const Run& run = trace_.runs[doubt_.site.run];
     const std::string& file = original_of(migrations_[run.migration]).up.path;
     return file == run.script->path ? file + ":" + std::to_string(doubt_.site.place.line) : file;
+  }
+
+  void write_spoiled_copy(DropQuestion& question) const {
+    question.question = "May the values that this statement removes from " + removed() + " be lost?";
+    question.is_specific = true;
+    if (doubt_.kind == Doubt::Kind::kRemovedFirst) {
+      question.problem = act() + " before the deployment, but " + there() + " copies it to " + other() +
+                         " only after the deployment, so the removed values never reach the copy";
+      question.instead = edit_fix("move the statement to a post_deploy migration, which runs after the copy");
+    } else {
+      question.problem = act() + ", and trigger " + doubt_.trigger + " passes that change on to " + other() +
+                         ", where " + there() + " has copied the values, so the copy loses them too";
+      question.instead = edit_fix("run the statement in a post_deploy migration, and drop trigger " + doubt_.trigger +
+                                  " just above the statement");
+    }
   }
 
   void write_columns_left(DropQuestion& question) const {
@@ -228,6 +231,19 @@ class Wording {
     return edit_fix(words + "; begin with", code);
   }
 
+  [[nodiscard]] bool needs_row_locks() const {
+    return !trace_.has_one_writer && holder(doubt_.other).table != holder(drop_.holder).table;
+  }
+
+  // What a move still lacks, although its triggers copy in both directions.
+  [[nodiscard]] std::string way_to_complete() const {
+    if (drop_.kind != Removal::Kind::kDrop) return "move this statement to a later release";
+    std::string words = "once the triggers exist, copy every row with ";
+    words += needs_row_locks() ? "SELECT ... FOR SHARE" : "an UPDATE of the copy";
+    words += ", without a LIMIT or a condition on other columns";
+    return holder(drop_.holder).table == drop_.holder ? words + ", and let the triggers copy each DELETE" : words;
+  }
+
   void write_copy(DropQuestion& question) const {
     question.answer = &kCopyLosesWrites;
     const bool is_two_way =
@@ -236,13 +252,7 @@ class Wording {
     question.problem = act() + ", which " + there() + " reads to write " + other() + ". " + gap +
                        ", so a write during the rollout can be lost";
     question.question = "May writes to " + removed() + " or its copy be lost during the rollout?";
-    const bool is_in_row = holder(doubt_.other).table == holder(drop_.holder).table;
-    question.instead = edit_fix(is_in_row || trace_.has_one_writer ? kCopyBothWays : kCopyLockedRows);
-    if (is_two_way) {
-      const bool is_table = holder(drop_.holder).table == drop_.holder;
-      question.instead =
-          edit_fix(std::string(kMissNoRow) + (is_table ? ", and let the triggers copy each DELETE" : ""));
-    }
+    question.instead = edit_fix(is_two_way ? way_to_complete() : needs_row_locks() ? kCopyLockedRows : kCopyBothWays);
     question.archive = way_to_archive();
     const Flow& copy = *doubt_.copies.front().flow;
     if (copy.writer && copy.writer->way_to_move && trace_.runs[copy.site.run].migration == question.migration &&

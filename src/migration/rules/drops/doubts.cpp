@@ -24,6 +24,10 @@ bool is_active(const Trigger& trigger, const Site& site) {
   return trigger.since <= site.order && (!trigger.ended || trigger.ended->order > site.order);
 }
 
+bool sees_update(const Trigger& trigger, HolderId column) {
+  return trigger.definition.on_update && (trigger.update_of.empty() || trigger.update_of.contains(column));
+}
+
 bool skips_rows(const Flow& flow, HolderId source) {
   return flow.is_bounded || flow.filters.size() > flow.filters.count(source);
 }
@@ -133,6 +137,13 @@ bool Judge::writes_into(const Trigger& trigger, HolderId id) const {
   });
 }
 
+// Outside the table of the source, a table also stands for each of its columns.
+bool Judge::is_same_place(HolderId target, HolderId destination, HolderId source) const {
+  const HolderId table = holder(destination).table;
+  return target == destination ||
+         (table != holder(source).table && (target == table || holder(target).table == destination));
+}
+
 // New code does not name what its release drops, but may reach it in these ways.
 bool Judge::is_written_after_deployment(const Removal& drop, const Flow& copy) const {
   const Holder& source = holder(drop.holder);
@@ -191,11 +202,20 @@ bool Judge::is_overtaken(const Copy& copy, const Removal& drop) const {
          trace_.runs[drop.site.run].stage == Stage::kPreDeploy;
 }
 
-// The triggers of split are meant to follow every change.
-bool Judge::is_erased(const Copy& copy, const Removal& drop) const {
-  if (drop.kind == Removal::Kind::kDrop || drop.action.is<op::Truncate, op::AlterColumnType>()) return false;
-  return passes_on(drop.holder, copy.destination, drop.kind == Removal::Kind::kDelete,
-                   [&](const Trigger& trigger) { return !trigger.of_split && is_active(trigger, drop.site); });
+// The triggers of split are meant to follow every change, and one that inserts the deleted row keeps an archive.
+const Trigger* Judge::eraser_of(const Copy& copy, const Removal& drop) const {
+  if (drop.kind == Removal::Kind::kDrop || drop.action.is<op::Truncate, op::AlterColumnType>()) return nullptr;
+  const bool deletes = drop.kind == Removal::Kind::kDelete;
+  const auto erases = [&](const Flow& flow) {
+    if (flow.kind == Kind::kInsert || !is_same_place(flow.target, copy.destination, drop.holder)) return false;
+    return deletes ? flow.kind != Kind::kUpsert : trace_.reads(flow.all, drop.holder);
+  };
+  for (const Trigger& trigger : entries_of(trace_.triggers, holder(drop.holder).table)) {
+    const bool fires = deletes ? trigger.definition.on_delete : sees_update(trigger, drop.holder);
+    if (fires && !trigger.of_split && is_active(trigger, drop.site) && std::ranges::any_of(trigger.flows, erases))
+      return &trigger;
+  }
+  return nullptr;
 }
 
 // ---- carried, and declared
@@ -203,24 +223,20 @@ bool Judge::is_erased(const Copy& copy, const Removal& drop) const {
 // Whether the triggers that count copy every INSERT and every UPDATE.
 bool Judge::passes_on(HolderId from, HolderId to, bool with_deletes, const TriggerFilter& counts) const {
   const bool is_table = holder(from).table == from;
-  const auto is_target = [&](HolderId id) {
-    const bool is_elsewhere = holder(to).table != holder(from).table;
-    return id == to || (is_elsewhere && (id == holder(to).table || holder(id).table == to));
-  };
   bool inserts = false;
   bool updates = false;
   bool deletes = !with_deletes;
   for (const Trigger& trigger : entries_of(trace_.triggers, holder(from).table)) {
     if (!counts(trigger)) continue;
     const CodeDefinition& events = trigger.definition;
-    const bool sees_update = is_table || trigger.update_of.empty() || trigger.update_of.contains(from);
+    const bool on_update = is_table ? events.on_update : sees_update(trigger, from);
     for (const Flow& flow : trigger.flows) {
-      if (!is_target(flow.target)) continue;
+      if (!is_same_place(flow.target, to, from)) continue;
       deletes = deletes || events.on_delete;
       if (flow.kind == Kind::kDelete || !trace_.reads(flow.all, from) || (!is_table && skips_rows(flow, from)))
         continue;
       inserts = inserts || events.on_insert;
-      updates = updates || (events.on_update && sees_update && flow.kind != Kind::kInsert);
+      updates = updates || (on_update && flow.kind != Kind::kInsert);
     }
   }
   return inserts && updates && deletes;
@@ -272,6 +288,22 @@ bool Judge::loses_writes(const Copy& copy, const Removal& drop) const {
   return drop.kind == Removal::Kind::kDrop && moves && !is_alone && !(copy.is_forwarded && copy.is_copied_back);
 }
 
+void Judge::note_spoiled_copy(const Removal& drop, Doubt& doubt) const {
+  for (Copy& copy : doubt.copies) {
+    if (is_overtaken(copy, drop)) {
+      doubt.kind = Doubt::Kind::kRemovedFirst;
+    } else if (const Trigger* eraser = eraser_of(copy, drop)) {
+      doubt.kind = Doubt::Kind::kErasesCopy;
+      doubt.trigger = eraser->name;
+    } else {
+      continue;
+    }
+    doubt.site = copy.flow->site;
+    doubt.other = copy.destination;
+    return std::swap(doubt.copies.front(), copy);
+  }
+}
+
 std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
   std::vector<const Copy*> copies;
   for (const Copy& copy : copies_of(drop.holder)) {
@@ -300,13 +332,7 @@ std::optional<Doubt> Judge::copy_by_release(const Removal& drop) {
     copy.is_copied_back = passes_on(copy.destination, drop.holder, false, lasting);
     if (doubt.lossy_copy == nullptr && loses_writes(copy, drop)) doubt.lossy_copy = copy.flow;
   }
-  const auto is_spoiled = [&](const Copy& one) { return is_overtaken(one, drop) || is_erased(one, drop); };
-  if (const auto spoiled = std::ranges::find_if(doubt.copies, is_spoiled); spoiled != doubt.copies.end()) {
-    doubt.kind = is_overtaken(*spoiled, drop) ? Doubt::Kind::kRemovedFirst : Doubt::Kind::kErasesCopy;
-    doubt.site = spoiled->flow->site;
-    doubt.other = spoiled->destination;
-    std::iter_swap(doubt.copies.begin(), spoiled);
-  }
+  note_spoiled_copy(drop, doubt);
   return doubt;
 }
 

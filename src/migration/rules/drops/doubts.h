@@ -48,7 +48,7 @@ struct Doubt {
   std::vector<Copy> copies = {};     // the release's; the first is at `site`
   const Flow* lossy_copy = nullptr;  // one of them that evidently moves the values, without triggers in both directions
   std::vector<HolderId> left = {};   // of kColumnsLeft
-  std::string trigger = {};          // of kWrittenInto
+  std::string trigger = {};          // of kWrittenInto and kErasesCopy
   bool archive_needs_lock = false;   // running code may write the source even after the deployment
   bool is_declared = false;          // by a comment on a copy
 
@@ -72,18 +72,20 @@ class Judge {
                                                        std::set<HolderId>& seen) const;
   const std::vector<Copy>& copies_of(HolderId source);
   [[nodiscard]] bool writes_into(const Trigger& trigger, HolderId id) const;
+  [[nodiscard]] bool is_same_place(HolderId target, HolderId destination, HolderId source) const;
   [[nodiscard]] bool is_written_after_deployment(const Removal& drop, const Flow& copy) const;
   [[nodiscard]] bool loses_writes(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_archive(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool counts_against(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_overtaken(const Copy& copy, const Removal& drop) const;
-  [[nodiscard]] bool is_erased(const Copy& copy, const Removal& drop) const;
+  [[nodiscard]] const Trigger* eraser_of(const Copy& copy, const Removal& drop) const;
 
   [[nodiscard]] bool passes_on(HolderId from, HolderId to, bool with_deletes, const TriggerFilter& counts) const;
   [[nodiscard]] bool lasts_through_rollout(const Trigger& trigger) const;
   bool is_carried(HolderId part, const Removal& drop);
   [[nodiscard]] bool is_declared(HolderId source, const std::function<bool(std::size_t)>& by_migration) const;
 
+  void note_spoiled_copy(const Removal& drop, Doubt& doubt) const;
   std::optional<Doubt> copy_by_release(const Removal& drop);
   std::optional<Doubt> earlier_copy(const Removal& drop);
   [[nodiscard]] std::optional<Doubt> unread_code(const Removal& drop) const;
