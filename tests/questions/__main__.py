@@ -25,7 +25,9 @@ def print_quiz() -> None:
         for title, sql in (("Released", example.merged), ("Your earlier migration", example.earlier), ("Your migration", example.sql)):
             if sql:
                 print(f"{title}:\n{sql}")
-        print(f"The program says: {one.file}: {one.problem}\n  {one.line} | {one.statement}")
+        print(f"The program says: {one.file}: {one.problem}")
+        if one.statement:
+            print(f"  {one.line} | {one.statement}")
         print(one.question, *(f"  {choice}) {fix}" for choice, fix in enumerate(fixes, 1)), *one.notes, "", sep="\n")
 
 
