@@ -580,6 +580,16 @@ TEST(DropRule, AcceptingLostWritesDoesNotAcceptThatATriggerErasesTheCopy) {
   EXPECT_EQ(after(lost_writes + "TRUNCATE users"), "");  // fires no trigger
 }
 
+TEST(DropRule, ATriggerThatEndsAfterTheDeploymentStillFiresBeforeIt) {
+  const auto with = [](const std::string& removal) {
+    return asked({pre(trigger("follow", "BEFORE UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;")),
+                  pre("UPDATE users SET phone = fax"), post("DROP TRIGGER follow ON users"), removal});
+  };
+  const std::string erasure = "-- syzygy:ignore copy-loses-writes because it is complete\nUPDATE users SET fax = NULL";
+  EXPECT_THAT(with(pre(erasure)), HasSubstr("the copy loses them too"));
+  EXPECT_EQ(with(post(erasure)), "");
+}
+
 TEST(DropRule, OnlyATriggerThatChangesTheCopyErasesIt) {
   const auto erases = [](const std::string& event, const std::string& body, const std::string& removal) {
     return asked({pre(trigger("follow", "AFTER " + event + " ON users FOR EACH ROW", body)),

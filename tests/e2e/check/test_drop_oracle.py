@@ -41,6 +41,10 @@ class DropTest(unittest.TestCase):
         seed = 48157
         self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [960]) if outcome.violation], [])
 
+    def test_no_fix_clears_a_source_under_the_trigger_of_split_or_repeats_a_reverse(self):
+        seed = 73419
+        self.assertEqual([describe(outcome, seed) for outcome in outcomes(seed, [886, 936]) if outcome.violation], [])
+
 
 class LedgerTest(unittest.TestCase):
     """The oracle can fail: each release has a declaration that is not true."""

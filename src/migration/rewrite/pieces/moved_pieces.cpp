@@ -170,7 +170,7 @@ class MoveBuilder {
     if (!conversion.problem.empty()) {
       return refuse(reverse, conversion.problem,
                     {split_fix("pass an expression that depends only on the row",
-                               reverse_flag({"", reverse.column, "EXPRESSION"}))});
+                               reverse_flag({reverse.table, reverse.column, "EXPRESSION"}))});
     }
     for (const std::string& column : conversion.columns) {
       if (group_.columns.contains(column) || lists(inputs, column)) continue;
@@ -210,7 +210,7 @@ class MoveBuilder {
     }
     return refuse(group_.reverses.front(),
                   "is not enough: column " + input + " is an input too, and old code would find it outdated",
-                  {split_fix("", reverse_flag({"", input, "EXPRESSION"}))});
+                  {split_fix("", reverse_flag({group_.reverses.front().table, input, "EXPRESSION"}))});
   }
 
   // The columns are filled together, with the last of them.

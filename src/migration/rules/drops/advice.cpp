@@ -134,8 +134,10 @@ class Wording {
     } else {
       question.problem = act() + ", and trigger " + doubt_.trigger + " passes that change on to " + other() +
                          ", where " + there() + " has copied the values, so the copy loses them too";
-      question.instead = edit_fix("run the statement in a post_deploy migration, and drop trigger " + doubt_.trigger +
-                                  " just above the statement");
+      question.instead =
+          edit_fix("move the statement to a post_deploy migration" +
+                   (doubt_.trigger_ends ? " that runs after the release has dropped the trigger"
+                                        : ", and drop trigger " + doubt_.trigger + " just above the statement"));
     }
   }
 
@@ -289,6 +291,17 @@ class Wording {
     }
   }
 
+  // Without a table, --reverse is about every column of that name.
+  [[nodiscard]] std::string column_to_reverse() const {
+    const Holder& dropped = holder(drop_.holder);
+    const auto is_namesake = [&](const Removal& other) {
+      return other.kind != Removal::Kind::kDynamicDrop && other.holder != drop_.holder &&
+             holder(other.holder).column == dropped.column;
+    };
+    const bool is_ambiguous = std::ranges::any_of(trace_.removals, is_namesake);
+    return (is_ambiguous ? sql_name(holder(dropped.table).name.name) + "." : "") + sql_name(dropped.column);
+  }
+
   void write_one_way_copy(DropQuestion& question) const {
     question.answer = &kOneWayCopy;
     question.problem = act() + ", from which a trigger computes " + other() +
@@ -296,7 +309,7 @@ class Wording {
                        "outdated value is lost";
     question.question = question_about(kOneWayCopy.ruling, removed());
     const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
-    const std::string flag = "--reverse " + for_shell(sql_name(holder(drop_.holder).column) + " = EXPRESSION");
+    const std::string flag = "--reverse " + for_shell(column_to_reverse() + " = EXPRESSION");
     question.instead = split_fix(kCopyBack, flag);
     if (fill.steps_file && fill.steps_file != migrations_[question.migration].steps_file)
       question.instead = {Fix::Kind::kCommand, kCopyBack, fill.steps_file->split_command() + " " + flag};

@@ -202,7 +202,14 @@ bool Judge::is_overtaken(const Copy& copy, const Removal& drop) const {
          trace_.runs[drop.site.run].stage == Stage::kPreDeploy;
 }
 
-// The triggers of split are meant to follow every change, and one that inserts the deleted row keeps an archive.
+// An earlier migration may drop the trigger only after the deployment.
+bool Judge::exists_during(const Trigger& trigger, const Removal& drop) const {
+  const bool is_early = trace_.runs[drop.site.run].stage == Stage::kPreDeploy;
+  return is_active(trigger, drop.site) ||
+         (is_early && trigger.since <= drop.site.order && lasts_through_rollout(trigger));
+}
+
+// A trigger that inserts the deleted row keeps an archive.
 const Trigger* Judge::eraser_of(const Copy& copy, const Removal& drop) const {
   if (drop.kind == Removal::Kind::kDrop || drop.action.is<op::Truncate, op::AlterColumnType>()) return nullptr;
   const bool deletes = drop.kind == Removal::Kind::kDelete;
@@ -212,8 +219,7 @@ const Trigger* Judge::eraser_of(const Copy& copy, const Removal& drop) const {
   };
   for (const Trigger& trigger : entries_of(trace_.triggers, holder(drop.holder).table)) {
     const bool fires = deletes ? trigger.definition.on_delete : sees_update(trigger, drop.holder);
-    if (fires && !trigger.of_split && is_active(trigger, drop.site) && std::ranges::any_of(trigger.flows, erases))
-      return &trigger;
+    if (fires && exists_during(trigger, drop) && std::ranges::any_of(trigger.flows, erases)) return &trigger;
   }
   return nullptr;
 }
@@ -295,6 +301,7 @@ void Judge::note_spoiled_copy(const Removal& drop, Doubt& doubt) const {
     } else if (const Trigger* eraser = eraser_of(copy, drop)) {
       doubt.kind = Doubt::Kind::kErasesCopy;
       doubt.trigger = eraser->name;
+      doubt.trigger_ends = eraser->ended.has_value();
     } else {
       continue;
     }

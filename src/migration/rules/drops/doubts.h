@@ -49,6 +49,7 @@ struct Doubt {
   const Flow* lossy_copy = nullptr;  // one of them that evidently moves the values, without triggers in both directions
   std::vector<HolderId> left = {};   // of kColumnsLeft
   std::string trigger = {};          // of kWrittenInto and kErasesCopy
+  bool trigger_ends = false;         // the release drops it anyway
   bool archive_needs_lock = false;   // running code may write the source even after the deployment
   bool is_declared = false;          // by a comment on a copy
 
@@ -78,6 +79,7 @@ class Judge {
   [[nodiscard]] bool is_archive(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool counts_against(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_overtaken(const Copy& copy, const Removal& drop) const;
+  [[nodiscard]] bool exists_during(const Trigger& trigger, const Removal& drop) const;
   [[nodiscard]] const Trigger* eraser_of(const Copy& copy, const Removal& drop) const;
 
   [[nodiscard]] bool passes_on(HolderId from, HolderId to, bool with_deletes, const TriggerFilter& counts) const;
