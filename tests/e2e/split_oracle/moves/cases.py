@@ -3,7 +3,7 @@
 import random
 from dataclasses import dataclass
 
-from ..tables import literal, quote
+from ..tables import delimit, literal
 from .shapes import SHAPES, Column, Shape, Value
 
 _PARTITIONS = """ PARTITION BY LIST (part);
@@ -12,7 +12,8 @@ CREATE TABLE items_1 PARTITION OF items FOR VALUES IN (1)"""
 
 
 def _see(columns: tuple[Column, ...]) -> str:
-    seen = ", ".join(column.read.replace(column.name, "NEW." + quote(column.name.strip('"'))) for column in columns)
+    """PL/pgSQL reserves more words than SQL does, and fails on NEW.loop."""
+    seen = ", ".join(column.read.replace(column.name, "NEW." + delimit(column.name.strip('"'))) for column in columns)
     return (
         f"CREATE OR REPLACE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.seen := concat({seen}); RETURN NEW; END $$;\n"
     )
