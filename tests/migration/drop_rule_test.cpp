@@ -517,6 +517,98 @@ TEST(DropRule, AnEarlierCopyCountsUnlessTriggersKeptItCurrent) {
   EXPECT_EQ(asked({kDropOfFax}, {pre("-- syzygy:ignore copy-loses-writes because nothing writes it\n" + fill)}), "");
 }
 
+// Each statement is tried after a copy that is outdated, and after one that a trigger would erase.
+struct EarlierCopy {
+  std::string fill = "UPDATE users SET phone = fax";
+  std::string events = "BEFORE INSERT OR UPDATE ON users";
+  std::string body = "NEW.phone := NEW.fax;";
+
+  [[nodiscard]] std::string under_trigger(const Files& release) const {
+    return asked(release, {trigger("copy", events + " FOR EACH ROW", body), pre(fill)});
+  }
+  void expect_questions(const Files& statements) const {
+    for (const std::string& sql : statements) {
+      EXPECT_THAT(asked({post(sql)}, {pre(fill)}), HasSubstr("102.sql:2 copied it to")) << sql;
+      EXPECT_THAT(under_trigger({post(sql)}), HasSubstr("trigger copy passes that change on")) << sql;
+    }
+  }
+  void expect_none(const Files& statements) const {
+    for (const std::string& sql : statements)
+      EXPECT_EQ(asked({post(sql)}, {pre(fill)}) + under_trigger({post(sql)}), "") << sql;
+  }
+};
+
+TEST(DropRule, ClearingTheSourceOfAnEarlierCopyCountsAsADrop) {
+  const std::string clear = "UPDATE users SET fax = NULL WHERE ";
+  EarlierCopy{}.expect_questions({"UPDATE users SET fax = ''", clear + "fax IS NOT NULL", clear + "fax <> ''",
+                                  clear + "fax != ''", clear + "id >= 1", clear + "phone IS NOT NULL",
+                                  clear + "phone = fax", clear + "1 = 1"});
+  EarlierCopy{}.expect_none({"UPDATE users SET fax = trim(fax)", "UPDATE users SET active = false", clear + "id = 1",
+                             clear + "id IN (1, 2)", clear + "fax = ''", clear + "fax LIKE '0%'", clear + "active",
+                             "UPDATE users SET fax = '' WHERE fax IS NULL", "TRUNCATE users"});
+  EXPECT_THAT(asked({post("ALTER TABLE users ALTER fax TYPE int USING NULL")}, {pre(EarlierCopy{}.fill)}),
+              HasSubstr("copied it to column phone"));
+}
+
+TEST(DropRule, DeletingTheRowsOfAnEarlierCopyCountsAsADrop) {
+  const EarlierCopy copy{"INSERT INTO contacts SELECT * FROM notes", "AFTER DELETE ON notes",
+                         "DELETE FROM contacts WHERE id = OLD.id;"};
+  const std::string from = "DELETE FROM notes ";
+  copy.expect_questions({from, from + "WHERE body IS NOT NULL", from + "WHERE id IN (SELECT id FROM contacts)"});
+  copy.expect_none({from + "WHERE body = ''", from + "WHERE body < '2020'", from + "USING users WHERE users.active",
+                    from + "WHERE id NOT IN (SELECT id FROM users)"});
+  EXPECT_THAT(asked({post("TRUNCATE notes")}, {pre(copy.fill)}), HasSubstr("copied it to table contacts"));
+}
+
+TEST(DropRule, RemovingTheJsonKeyOfAnEarlierCopyCountsAsADrop) {
+  const EarlierCopy copy{.fill = "UPDATE users SET phone = meta->>'tel'", .body = "NEW.phone := NEW.meta->>'tel';"};
+  const std::string set = "UPDATE users SET meta = ";
+  copy.expect_questions({set + "meta - 'tel'", set + "meta #- '{tel}' WHERE users.meta->>'tel' IS NOT NULL",
+                         set + "meta - ARRAY['fax', 'tel'] WHERE meta ? 'tel'",
+                         set + "jsonb_set(meta, '{tel}', 'null')", set + "'{}' WHERE meta <> '{}'"});
+  copy.expect_none(
+      {set + "meta - 'tel' WHERE id = 1", set + "meta - 'theme' WHERE meta->>'tel' IS NOT NULL", set + "meta || '{}'"});
+
+  for (const std::string change : {"json_remove(meta, '$.tel')", "NULL WHERE meta IS NOT NULL"}) {
+    const Project sqlite({"CREATE TABLE users (id int PRIMARY KEY, phone text, meta text)", pre(copy.fill)},
+                         {post(set + change)}, Dialect::kSqlite);
+    EXPECT_THAT(sqlite.problems(), ElementsAre(HasSubstr("copied it to column phone"))) << change;
+  }
+}
+
+TEST(DropRule, OnlyAcceptingTheLossOrEndingTheTriggerLetsAnEarlierCopyBeErased) {
+  const std::string erasure = "UPDATE users SET fax = NULL";
+  const std::string declared = "-- syzygy:ignore copy-loses-writes because nothing writes it\n";
+  for (const std::string& fill :
+       Files{"UPDATE users SET phone = fax", "UPDATE users SET fax = fax", declared + "UPDATE users SET phone = fax"}) {
+    const EarlierCopy copy{fill};
+    for (const std::string& before : Files{"", declared, declared + "INSERT INTO contacts SELECT id, fax FROM users;"})
+      EXPECT_THAT(copy.under_trigger({post(before + erasure)}), HasSubstr("passes that change on to column phone"));
+    EXPECT_EQ(copy.under_trigger({post("-- syzygy:ignore dropped-data because nothing needs them\n" + erasure)}), "");
+    EXPECT_EQ(copy.under_trigger({post("DROP TRIGGER copy ON users"), post(erasure)}), "");
+  }
+  // It fires the trigger, but is no fill.
+  EXPECT_EQ(EarlierCopy{"UPDATE users SET active = true"}.under_trigger({post(erasure)}), "");
+}
+
+TEST(DropRule, AdvisesToDropAnErasingTriggerUnlessTheReleaseDoes) {
+  const std::string erasure = "UPDATE users SET fax = NULL";
+  const auto fix_for = [](const Files& release) {
+    const Project project({kBase, trigger("copy", "BEFORE UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;"),
+                           pre("UPDATE users SET phone = fax")},
+                          release);
+    return questions_about_drops(project.migrations, project.pending, project.options).at(0).instead;
+  };
+  const std::string stop = "DROP TRIGGER copy ON users;";
+  EXPECT_THAT(fix_for({post(erasure), post(stop)}).words, HasSubstr("after the release has dropped the trigger"));
+  const std::string replacement =
+      "CREATE OR REPLACE FUNCTION copy() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.phone := trim(NEW.fax); "
+      "RETURN NEW; END'";
+  EXPECT_EQ(fix_for({post(erasure), post(replacement)}).code, post(stop));
+  EXPECT_THAT(fix_for({post(erasure)}).words, testing::StartsWith("first drop the trigger"));
+  EXPECT_THAT(fix_for({pre(erasure)}).words, testing::StartsWith("move the statement to a post_deploy migration"));
+}
+
 // ---- carried
 
 struct HandWrittenMove {

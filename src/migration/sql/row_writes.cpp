@@ -46,6 +46,26 @@ struct TokenRange {
     if (tokens[i - 1].text == ".") return !tokens[i - 2].is("EXCLUDED");
     return !tokens[i - 1].is("AS") && (tokens[i - 1].text != ":" || tokens[i - 2].text != ":");
   }
+  // As in c->>'a', c - 'a', ARRAY['a', 'b'], '{a,b}' and '$.a'.
+  [[nodiscard]] bool may_name_keys(std::size_t i) const {
+    if (tokens[i].kind != LexemeKind::kString) return false;
+    const std::string_view before = tokens[i - 1].text;
+    return before == ">" || before == "-" || before == "[" || (before == "," && is_literal(i - 2)) ||
+           tokens[i].text.starts_with("'{") || tokens[i].text.starts_with("'$.");
+  }
+  // As in c = 1, c IN ('a'), c LIKE 'a%', c IS NULL and NOT EXISTS, but not 1 = 1.
+  [[nodiscard]] bool picks_values(std::size_t i) const {
+    const std::string_view before = tokens[i - 1].text;
+    if (tokens[i].text == "=")
+      return is_literal(i + 1) && tokens[i - 1].kind != LexemeKind::kNumber &&
+             !std::string_view("<>!").contains(before);
+    if (tokens[i].is("NOT")) return tokens.is_any(i + 1, {"IN", "EXISTS"});
+    return tokens[i].text == "~" || tokens.is_any(i, {"LIKE", "ILIKE"}) || (tokens[i].is("IN") && is_literal(i + 2)) ||
+           (tokens[i].is("IS") && tokens[i + 1].is("NULL"));
+  }
+  [[nodiscard]] bool is_literal(std::size_t i) const {
+    return tokens[i].kind == LexemeKind::kString || tokens[i].kind == LexemeKind::kNumber;
+  }
 };
 
 // Reads a query, a change of rows, or an assignment.
@@ -174,7 +194,10 @@ class DataStatementReader {
       is_bounded_ = true;
     } else if (is({"USING"}) && tokens_.is_name(at_ + 1) && !writes_.empty()) {  // of MERGE
       common_.relations.insert(tokens_.qualified_name(++at_));
+    } else if (level.part != Part::kCondition && range_.may_name_keys(at_)) {
+      read_keys(tokens_[at_].text);
     } else {
+      picks_values_ = picks_values_ || (level.part == Part::kCondition && range_.picks_values(at_));
       read_name(level.part);
     }
   }
@@ -185,6 +208,15 @@ class DataStatementReader {
     if (sign == "<") return tokens_[at_ + 1].text != ">" && tokens_[at_ + 1].text != "@";
     if (sign == ">") return !std::string_view("<->#@").contains(tokens_[at_ - 1].text);
     return sign == "%" || is({"BETWEEN"});
+  }
+
+  void read_keys(std::string_view path) {
+    constexpr std::string_view kPunctuation = "'\"{}[]$.,: ";
+    for (std::size_t begin = path.find_first_not_of(kPunctuation); begin != std::string_view::npos;) {
+      const std::size_t end = path.find_first_of(kPunctuation, begin);
+      common_.keys.emplace(path.substr(begin, end - begin));
+      begin = path.find_first_not_of(kPunctuation, end);
+    }
   }
 
   void read_name(Part part) {
@@ -200,7 +232,7 @@ class DataStatementReader {
     // SQLite reserves fewer words.
     const bool is_keyword = tokens_[at_].kind == LexemeKind::kWord && tokens_[at_ - 1].text != "." &&
                             is_reserved_word(name) &&
-                            (range_.dialect == Dialect::kPostgres || part == Part::kCondition);
+                            (range_.dialect == Dialect::kPostgres || part == Part::kCondition || is({"NULL"}));
     if (is_keyword) return;
     if (part != Part::kValue) {
       (part == Part::kCondition ? condition_ : common_.columns).insert(std::move(name));
@@ -245,7 +277,7 @@ class DataStatementReader {
     names.columns.merge(std::exchange(condition_, {}));
     found_.shared.add(names);
     found_.old_fields.merge(std::exchange(old_fields_, {}));
-    is_bounded_ = false;
+    is_bounded_ = picks_values_ = false;
   }
 
   void finish() {
@@ -260,6 +292,7 @@ class DataStatementReader {
       }
       write.condition = condition_;
       write.is_bounded = is_bounded_;
+      write.picks_values = picks_values_;
       write.old_fields = found_.old_fields;
       if (write.kind != Kind::kUpsert) write.old_fields.insert(old_fields_.begin(), old_fields_.end());
       if (returns) found_.shared.add(write.value);
@@ -285,6 +318,7 @@ class DataStatementReader {
   NamesRead common_;                // to all of writes_
   std::set<std::string> condition_;
   bool is_bounded_ = false;
+  bool picks_values_ = false;
   std::set<std::string> old_fields_;
 };
 
@@ -457,6 +491,7 @@ void NamesRead::add(const NamesRead& more) {
   columns.insert(more.columns.begin(), more.columns.end());
   functions.insert(more.functions.begin(), more.functions.end());
   whole.insert(more.whole.begin(), more.whole.end());
+  keys.insert(more.keys.begin(), more.keys.end());
   has_trigger_row = has_trigger_row || more.has_trigger_row;
 }
 

@@ -22,6 +22,7 @@ struct NamesRead {
   std::set<std::string> columns = {};
   std::set<std::string> functions = {};  // without their schemas
   std::set<ObjectName> whole = {};       // the relations of which it reads every column
+  std::set<std::string> keys = {};       // the words of the strings that look like keys or paths of JSON
   bool has_trigger_row = false;          // it reads every column of NEW or OLD
 
   void add(const NamesRead& more);
@@ -36,6 +37,7 @@ struct RowWrite {
   NamesRead value = {};
   std::set<std::string> condition = {};   // the columns by which it selects rows
   bool is_bounded = false;                // by a range or a LIMIT
+  bool picks_values = false;              // its condition selects particular values, or what is missing
   bool is_touch = false;                  // SET c = c
   std::set<std::string> old_fields = {};  // of a trigger's row OLD, that may decide whether it runs; "": all of them
 };

@@ -52,7 +52,9 @@ const Rule kDroppedData{
         "column within two foreign keys (for a table: no table at all). Carried: every row is copied, and triggers "
         "copy both ways until the drop. Declared: ignore dropped-data if the values may go, or ignore "
         "copy-loses-writes if they are copied and nothing writes either place during the rollout. A table whose name "
-        "passes to another table or to a view counts as dropped.",
+        "passes to another table or to a view counts as dropped. A DELETE or UPDATE counts as a drop if the release "
+        "has copied the values. It also counts if it clears the source of an earlier release's copy, and that copy may "
+        "be outdated or a trigger would clear it too. Correcting particular values does not count.",
     .why = "A down migration restores the table or column, but not its data.",
     .safe = R"sql(-- ORMs write a rename as a drop and an addition, which discards every value. A copy before the
 -- deployment misses old code's later writes, and one after it overwrites those of new code.

@@ -117,6 +117,10 @@ class Wording {
                                                                  : "drops ";
     return verb + removed();
   }
+  [[nodiscard]] std::string in_later_release() const {
+    return drop_.kind == Removal::Kind::kDrop ? "drop the source in a later release"
+                                              : "move this statement to a later release";
+  }
   // The author cannot edit a steps file.
   [[nodiscard]] std::string there() const {
     const Run& run = trace_.runs[doubt_.site.run];
@@ -134,11 +138,19 @@ class Wording {
     } else {
       question.problem = act() + ", and trigger " + doubt_.trigger + " passes that change on to " + other() +
                          ", where " + there() + " has copied the values, so the copy loses them too";
-      question.instead =
-          edit_fix("move the statement to a post_deploy migration" +
-                   (doubt_.trigger_ends ? " that runs after the release has dropped the trigger"
-                                        : ", and drop trigger " + doubt_.trigger + " just above the statement"));
+      question.instead = way_to_end_trigger();
     }
+  }
+
+  // In the same migration, the lock of DROP TRIGGER would last as long as the data change.
+  [[nodiscard]] Fix way_to_end_trigger() const {
+    const std::string move = "move the statement to a post_deploy migration";
+    if (doubt_.trigger_ends) return edit_fix(move + " that runs after the release has dropped the trigger");
+    const std::string table = sql_name(holder(holder(drop_.holder).table).name);
+    return edit_fix((trace_.is_late(drop_.site) ? "" : move + ", and ") +
+                        "first drop the trigger, in a new migration before this one",
+                    "-- syzygy:stage post_deploy\nDROP TRIGGER " + sql_name(doubt_.trigger) +
+                        (dialect_ == Dialect::kPostgres ? " ON " + table : "") + ";");
   }
 
   void write_columns_left(DropQuestion& question) const {
@@ -161,7 +173,8 @@ class Wording {
                         " now have every value that was written to " + removed() + "?";
     question.instead = edit_fix(
         "find the rows in which the copy differs from its source, store whichever value was written last in the "
-        "copy, and drop the source in a later release");
+        "copy, and " +
+        in_later_release());
   }
 
   void write_ended_copy(DropQuestion& question) const {
@@ -170,9 +183,8 @@ class Wording {
                        ", but the triggers that kept that copy current ended with an earlier release. What code has "
                        "written only to the source since then is lost";
     question.question = "Since that release, has all code written " + other() + " whenever it wrote " + removed() + "?";
-    question.instead = edit_fix(
-        "first deploy code that writes both places, then correct the outdated copies, and drop the source in a later "
-        "release");
+    question.instead = edit_fix("first deploy code that writes both places, then correct the outdated copies, and " +
+                                in_later_release());
   }
 
   [[nodiscard]] std::string left_behind(const Handover& handover) const {
@@ -239,7 +251,7 @@ class Wording {
 
   // What a move still lacks, although its triggers copy in both directions.
   [[nodiscard]] std::string way_to_complete() const {
-    if (drop_.kind != Removal::Kind::kDrop) return "move this statement to a later release";
+    if (drop_.kind != Removal::Kind::kDrop) return in_later_release();
     std::string words = "once the triggers exist, copy every row with ";
     words += needs_row_locks() ? "SELECT ... FOR SHARE" : "an UPDATE of the copy";
     words += ", without a LIMIT or a condition on other columns";

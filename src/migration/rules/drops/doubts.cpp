@@ -24,10 +24,6 @@ bool is_active(const Trigger& trigger, const Site& site) {
   return trigger.since <= site.order && (!trigger.ended || trigger.ended->order > site.order);
 }
 
-bool sees_update(const Trigger& trigger, HolderId column) {
-  return trigger.definition.on_update && (trigger.update_of.empty() || trigger.update_of.contains(column));
-}
-
 bool skips_rows(const Flow& flow, HolderId source) {
   return flow.is_bounded || flow.filters.size() > flow.filters.count(source);
 }
@@ -42,7 +38,7 @@ std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
     return std::nullopt;
 
   // Removed: nothing reads it to write elsewhere, and nothing could take its place. Of values that are only deleted or
-  // overwritten, the rule covers those that the release has copied.
+  // overwritten, the rule covers those that have been copied.
   std::optional<Doubt> doubt = copy_by_release(drop);
   // The question about dynamic SQL covers the dropped values, but not what their copy misses.
   if (drop.action.is<op::HiddenCode>() && !doubt) {
@@ -55,6 +51,9 @@ std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
     if (!doubt) doubt = replacement(drop);
     if (!doubt) doubt = incoming_trigger(drop);
     if (!doubt) doubt = unread_code(drop);
+  } else if (!doubt || !doubt->spoils_copy()) {
+    if (std::optional<Doubt> erased = erased_earlier_copy(drop)) doubt = std::move(erased);
+    if (!doubt) doubt = earlier_copy(drop);
   }
   if (!doubt) return std::nullopt;
 
@@ -194,6 +193,23 @@ bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
   return !flow.by_trigger || std::ranges::none_of(entries_of(trace_.triggers, holder(drop.holder).table), is_routine);
 }
 
+// Whether the statement ends the move that an earlier release began with this copy. After a correction or a purge, the
+// source is still in use, and it is right that a trigger passes the change on.
+bool Judge::retires_source(const Copy& copy, const Removal& drop) const {
+  if (drop.kind == Removal::Kind::kDrop) return true;
+  const Flow& flow = *copy.flow;
+  if (!drop.sweep || !copy.has_values || (flow.by_trigger && !flow.by_touch)) return false;
+  const Sweep& sweep = *drop.sweep;
+  const auto is_copied_key = [&](const std::string& key) { return flow.keys.contains(key); };
+  if (!sweep.keys.empty() && std::ranges::none_of(sweep.keys, is_copied_key)) return false;
+  // A range of the copied values, such as of dates, selects the rows of a purge.
+  const bool may_test_values = drop.kind == Removal::Kind::kDelete && !sweep.is_bounded;
+  return std::ranges::all_of(sweep.named, [&](HolderId id) {
+    return holder(id).table == id || holder(id).is_key || id == drop.holder ||
+           is_same_place(id, copy.destination, drop.holder) || (may_test_values && trace_.reads(flow.value, id));
+  });
+}
+
 // The plan lets a pre-deploy migration overtake a post-deploy one that does not name its table, although that one may
 // read the table through a trigger or a view.
 bool Judge::is_overtaken(const Copy& copy, const Removal& drop) const {
@@ -218,7 +234,7 @@ const Trigger* Judge::eraser_of(const Copy& copy, const Removal& drop) const {
     return deletes ? flow.kind != Kind::kUpsert : trace_.reads(flow.all, drop.holder);
   };
   for (const Trigger& trigger : entries_of(trace_.triggers, holder(drop.holder).table)) {
-    const bool fires = deletes ? trigger.definition.on_delete : sees_update(trigger, drop.holder);
+    const bool fires = deletes ? trigger.definition.on_delete : trigger.sees_update_of(drop.holder);
     if (fires && exists_during(trigger, drop) && std::ranges::any_of(trigger.flows, erases)) return &trigger;
   }
   return nullptr;
@@ -235,7 +251,7 @@ bool Judge::passes_on(HolderId from, HolderId to, bool with_deletes, const Trigg
   for (const Trigger& trigger : entries_of(trace_.triggers, holder(from).table)) {
     if (!counts(trigger)) continue;
     const CodeDefinition& events = trigger.definition;
-    const bool on_update = is_table ? events.on_update : sees_update(trigger, from);
+    const bool on_update = is_table ? events.on_update : trigger.sees_update_of(from);
     for (const Flow& flow : trigger.flows) {
       if (!is_same_place(flow.target, to, from)) continue;
       deletes = deletes || events.on_delete;
@@ -294,14 +310,20 @@ bool Judge::loses_writes(const Copy& copy, const Removal& drop) const {
   return drop.kind == Removal::Kind::kDrop && moves && !is_alone && !(copy.is_forwarded && copy.is_copied_back);
 }
 
+// If its function is replaced, the trigger ends and begins again under the same name.
+void Judge::note_eraser(const Trigger& eraser, const Removal& drop, Doubt& doubt) const {
+  const auto stays = [&](const Trigger& one) { return one.name == eraser.name && !one.ended; };
+  doubt.kind = Doubt::Kind::kErasesCopy;
+  doubt.trigger = eraser.name;
+  doubt.trigger_ends = std::ranges::none_of(entries_of(trace_.triggers, holder(drop.holder).table), stays);
+}
+
 void Judge::note_spoiled_copy(const Removal& drop, Doubt& doubt) const {
   for (Copy& copy : doubt.copies) {
     if (is_overtaken(copy, drop)) {
       doubt.kind = Doubt::Kind::kRemovedFirst;
     } else if (const Trigger* eraser = eraser_of(copy, drop)) {
-      doubt.kind = Doubt::Kind::kErasesCopy;
-      doubt.trigger = eraser->name;
-      doubt.trigger_ends = eraser->ended.has_value();
+      note_eraser(*eraser, drop, doubt);
     } else {
       continue;
     }
@@ -353,7 +375,7 @@ std::optional<Doubt> Judge::earlier_copy(const Removal& drop) {
     const Flow& flow = *copy.flow;
     const Site& site = flow.site;
     const auto is_its_migration = [&](std::size_t migration) { return migration == trace_.runs[site.run].first_step; };
-    if (trace_.in_release(site) || is_declared(drop.holder, is_its_migration)) continue;
+    if (trace_.in_release(site) || !retires_source(copy, drop) || is_declared(drop.holder, is_its_migration)) continue;
     const auto is_followed = [&](const TriggerFilter& counts) {
       return passes_on(drop.holder, flow.target, false, counts);
     };
@@ -364,6 +386,18 @@ std::optional<Doubt> Judge::earlier_copy(const Removal& drop) {
         return Doubt{Doubt::Kind::kCopyEnded, site, copy.destination};
     } else if (copy.has_values && !flow.by_trigger && !trace_.is_late(site)) {
       return Doubt{Doubt::Kind::kCopiedEarlier, site, copy.destination};
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Doubt> Judge::erased_earlier_copy(const Removal& drop) {
+  for (const Copy& copy : copies_of(drop.holder)) {
+    if (trace_.in_release(copy.flow->site) || !retires_source(copy, drop)) continue;
+    if (const Trigger* eraser = eraser_of(copy, drop)) {
+      Doubt doubt{.site = copy.flow->site, .other = copy.destination};
+      note_eraser(*eraser, drop, doubt);
+      return doubt;
     }
   }
   return std::nullopt;

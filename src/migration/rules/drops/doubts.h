@@ -78,6 +78,7 @@ class Judge {
   [[nodiscard]] bool loses_writes(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_archive(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool counts_against(const Copy& copy, const Removal& drop) const;
+  [[nodiscard]] bool retires_source(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool is_overtaken(const Copy& copy, const Removal& drop) const;
   [[nodiscard]] bool exists_during(const Trigger& trigger, const Removal& drop) const;
   [[nodiscard]] const Trigger* eraser_of(const Copy& copy, const Removal& drop) const;
@@ -87,9 +88,11 @@ class Judge {
   bool is_carried(HolderId part, const Removal& drop);
   [[nodiscard]] bool is_declared(HolderId source, const std::function<bool(std::size_t)>& by_migration) const;
 
+  void note_eraser(const Trigger& eraser, const Removal& drop, Doubt& doubt) const;
   void note_spoiled_copy(const Removal& drop, Doubt& doubt) const;
   std::optional<Doubt> copy_by_release(const Removal& drop);
   std::optional<Doubt> earlier_copy(const Removal& drop);
+  std::optional<Doubt> erased_earlier_copy(const Removal& drop);
   [[nodiscard]] std::optional<Doubt> unread_code(const Removal& drop) const;
   std::optional<Doubt> replacement(const Removal& drop);
   [[nodiscard]] std::optional<Doubt> incoming_trigger(const Removal& drop) const;

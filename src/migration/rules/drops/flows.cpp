@@ -14,7 +14,7 @@ bool fires_on(const Trigger& trigger, const Flow& cause) {
     case RowWrite::Kind::kUpsert:
       return events.on_insert || events.on_update;
     case RowWrite::Kind::kUpdate:
-      return events.on_update && (trigger.update_of.empty() || trigger.update_of.contains(cause.target));
+      return trigger.sees_update_of(cause.target);
     case RowWrite::Kind::kDelete:
       return events.on_delete;
     case RowWrite::Kind::kConvert:
@@ -57,6 +57,7 @@ Flow Flows::flow_of(const RowWrite& write, const NamesRead& shared, std::optiona
   NamesRead names = write.value;
   names.add(shared);
   flow.value = holders_.resolve(names, own, site.order);
+  flow.keys = names.keys;
   names.columns.insert(write.condition.begin(), write.condition.end());
   flow.all = holders_.resolve(names, own, site.order);
   return flow;
@@ -97,6 +98,7 @@ void Flows::fill_through_triggers(HolderId table, const Site& site) {
     for (Flow flow : trigger.flows) {
       flow.site = site;
       flow.is_uncertain = false;
+      flow.by_touch = true;
       if (trace_.holders[flow.target].table != table) add(std::move(flow));
     }
   }
@@ -121,6 +123,7 @@ void Flows::fire(const RowWrite& write, const Flow& cause) {
         trace_.unread.push_back(site);
       for (Flow& flow : flows_of(definition, table, site, false)) {
         flow.is_bounded = write.is_bounded;
+        flow.by_touch = write.is_touch;
         flow.is_uncertain = flow.is_uncertain || cause.is_uncertain || !is_direct || write.column.empty();
         for (const HolderId id : holders_.resolve({write.value.relations, write.condition}, table, site.order).named) {
           const Holder& holder = trace_.holders[id];
@@ -138,7 +141,9 @@ void Flows::fire(const RowWrite& write, const Flow& cause) {
 RowWrites Flows::code_of(const CodeDefinition& trigger, bool of_split) {
   RowWrites code = routines_.expanded(dialect_, row_writes_of_body(dialect_, trigger.body));
   if (!of_split) return code;
-  const auto forget_rows = [](NamesRead& names) { names = {names.relations, names.columns, names.functions}; };
+  const auto forget_rows = [](NamesRead& names) {
+    names = {names.relations, names.columns, names.functions, {}, names.keys};
+  };
   forget_rows(code.shared);
   for (RowWrite& write : code.writes) forget_rows(write.value);
   return code;

@@ -81,6 +81,8 @@ struct Flow {
   bool is_bounded = false;          // by a range or a LIMIT
   bool is_uncertain = false;        // nothing shows which rows it reaches
   bool by_trigger = false;
+  bool by_touch = false;            // SET c = c fires that trigger, to fill its target
+  std::set<std::string> keys = {};  // as in NamesRead
   // Only where a statement of the release reads a table in use:
   std::shared_ptr<const Writer> writer = {};
   std::set<HolderId> locked = {};  // the tables that it reads under an ACCESS EXCLUSIVE lock
@@ -99,6 +101,10 @@ struct Trigger {
   std::string code = {};
   bool of_split = false;
   bool has_hidden_code = false;
+
+  [[nodiscard]] bool sees_update_of(HolderId column) const {
+    return definition.on_update && (update_of.empty() || update_of.contains(column));
+  }
 };
 
 // The name of a table in use passes to another table, or to a view of other rows.
@@ -106,6 +112,13 @@ struct Handover {
   ObjectName name;
   std::optional<HolderId> heir = {};   // nullopt: a view
   std::vector<std::string> left = {};  // what stays with the table: "policy own_rows"
+};
+
+// A DELETE or UPDATE that discards values, whatever they are, instead of correcting some.
+struct Sweep {
+  std::set<HolderId> named = {};    // by its value and its condition
+  std::set<std::string> keys = {};  // if it changes only these keys of a JSON value
+  bool is_bounded = false;
 };
 
 // An action of the release that may destroy values of the base. The rename of a table is listed as kDrop, and counts as
@@ -119,6 +132,7 @@ struct Removal {
   HolderId holder = 0;                   // not of kDynamicDrop
   std::vector<HolderId> parts = {};      // the columns that have values of their own; empty if they are not known
   std::optional<std::string> type = {};  // of a column, if it is known
+  std::optional<Sweep> sweep = {};       // only of kDelete and kOverwrite
   bool is_uncopied = false;              // by a SQLite rebuild that keeps the column
   bool is_guess = false;                 // dynamic SQL may mean another table
 };

@@ -31,6 +31,12 @@ std::vector<Action> actions_in(const std::string& sql) {
   return actions;
 }
 
+std::optional<Sweep> sweep_of(const RowWrite& write, const Flow& flow) {
+  const bool keeps_part = write.value.columns.contains(write.column);
+  if (write.picks_values || (keeps_part && write.value.keys.empty())) return std::nullopt;
+  return Sweep{flow.all.named, keeps_part ? write.value.keys : std::set<std::string>{}, write.is_bounded};
+}
+
 class ActionTracer final : public Tracer {
  public:
   ActionTracer(const Schema& schema, const SqliteReplay* sqlite, Trace& trace, TracerState& state)
@@ -113,6 +119,12 @@ class ActionTracer final : public Tracer {
   }
 
  private:
+  struct Erasure {
+    Removal::Kind kind;
+    Action action;
+    std::optional<Sweep> sweep = {};
+  };
+
   Holder& holder(HolderId id) { return trace_.holders[id]; }
   [[nodiscard]] bool in_release() const { return trace_.runs.back().in_release; }
 
@@ -152,7 +164,9 @@ class ActionTracer final : public Tracer {
           apply(write, holders_.candidates(write.table).front());
       }
     }
-    for (const auto& [id, erasure] : std::exchange(erased_, {})) remove(erasure.first, id, erasure.second);
+    for (const auto& [id, erasure] : std::exchange(erased_, {})) {
+      if (Removal* removal = remove(erasure.kind, id, erasure.action)) removal->sweep = erasure.sweep;
+    }
     statement_.reset();
     code_.reset();
     writer_.reset();
@@ -373,7 +387,7 @@ class ActionTracer final : public Tracer {
       const HolderId id = holders_.column(table, remark.column);
       Action drop(op::DropColumn{}, remark.table);
       drop.part = remark.column;
-      remove(Removal::Kind::kDrop, id, drop, true);
+      if (Removal* removal = remove(Removal::Kind::kDrop, id, drop)) removal->is_uncopied = true;
       holders_.drop(id, site_);
       holders_.add_column(table, remark.column, site_);
     }
@@ -408,9 +422,10 @@ class ActionTracer final : public Tracer {
     return dropped;
   }
 
-  void remove(Removal::Kind kind, HolderId id, const Action& action, bool is_uncopied = false) {
-    if (!in_release() || trace_.is_new(id) || holder(id).is_generated) return;
-    Removal removal{.kind = kind, .site = site_, .action = action, .holder = id, .is_uncopied = is_uncopied};
+  // Null if no values of the base are at stake.
+  Removal* remove(Removal::Kind kind, HolderId id, const Action& action) {
+    if (!in_release() || trace_.is_new(id) || holder(id).is_generated) return nullptr;
+    Removal removal{.kind = kind, .site = site_, .action = action, .holder = id};
     if (const auto* const drop = action.as<op::DropColumn>()) {
       const KnownColumn* known = schema_.column(action.object, action.part);
       removal.type = known != nullptr && !known->type.empty() ? known->type : drop->type;
@@ -423,7 +438,7 @@ class ActionTracer final : public Tracer {
         if (!holder(part).is_generated && !holder(part).is_key) removal.parts.push_back(part);
       }
     }
-    trace_.removals.push_back(std::move(removal));
+    return &trace_.removals.emplace_back(std::move(removal));
   }
 
   // ---- writes
@@ -447,10 +462,14 @@ class ActionTracer final : public Tracer {
     const std::size_t first = trace_.flows.size();
     const HolderId target = flows_.add(write, code(), table, site_, of_split_);
     if (in_release()) note_circumstances(std::span(trace_.flows).subspan(first), action);
-    if (write.kind == RowWrite::Kind::kDelete) note_erasure(Removal::Kind::kDelete, target, action);
+    const bool deletes = write.kind == RowWrite::Kind::kDelete;
     const bool discards = write.kind == RowWrite::Kind::kConvert && !write.value.columns.contains(write.column);
-    if (discards || (write.kind == RowWrite::Kind::kUpdate && !write.is_touch))
-      note_erasure(Removal::Kind::kOverwrite, target, action);
+    if (in_release() && (deletes || discards || (write.kind == RowWrite::Kind::kUpdate && !write.is_touch))) {
+      // It counts if the values have been copied, which a later part of the statement may still do.
+      const auto kind = deletes ? Removal::Kind::kDelete : Removal::Kind::kOverwrite;
+      Erasure& erasure = erased_.try_emplace(target, Erasure{kind, action}).first->second;
+      if (!erasure.sweep) erasure.sweep = sweep_of(write, trace_.flows[first]);
+    }
   }
 
   void note_circumstances(std::span<Flow> flows, const Action& action) {
@@ -479,11 +498,6 @@ class ActionTracer final : public Tracer {
     if (const auto move = table_move_at(statements_, analyses_, *statement_, schema_))
       writer.way_to_move = *move ? split_fix("") : move->error();
     return writer;
-  }
-
-  // It counts if the values have been copied, which a later part of the statement may still do.
-  void note_erasure(Removal::Kind kind, HolderId id, const Action& action) {
-    if (in_release()) erased_.try_emplace(id, kind, action);
   }
 
   void note_unknown_functions() {
@@ -545,7 +559,7 @@ class ActionTracer final : public Tracer {
   bool has_read_strings_ = false;
   std::set<std::string> written_;   // the tables that its actions write
   std::set<std::string> resolved_;  // those whose writes are traced, since a name last changed
-  std::map<HolderId, std::pair<Removal::Kind, Action>> erased_;
+  std::map<HolderId, Erasure> erased_;
 };
 
 }  // namespace
