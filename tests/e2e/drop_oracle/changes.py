@@ -209,8 +209,8 @@ def carry_by_code(change: Change) -> None:
 # ---- Carelessly. Some of these lose nothing.
 
 
-def _discard_source(change: Change, may_wipe: bool = True) -> None:
-    sql = change.random.choice(change.source.wipes()) if may_wipe and change.chance(0.3) else change.drop_source()
+def _discard_source(change: Change, may_wipe: bool = True, must_wipe: bool = False) -> None:
+    sql = change.random.choice(change.source.wipes()) if must_wipe or (may_wipe and change.chance(0.3)) else change.drop_source()
     change.add(change.concealed(sql, "discard") if change.chance(0.25) else sql, POST, is_marked=change.chance(0.8))
 
 
@@ -253,10 +253,16 @@ def copy_by_firing(change: Change) -> None:
 
 
 def copy_in_earlier_release(change: Change) -> None:
-    sql = copy(change.choose_source(), change.choose_target())
-    change.add_fill(change.concealed(sql, "copy") if change.chance(0.3) else sql, PRE)
+    source, target = change.choose_source(), change.choose_target()
+    if change.chance(0.4):  # the trigger stays, and passes the wipe on
+        change.add(Trigger(source, target).create(), PRE)
+        change.add_fill(change.fill(), PRE)
+        change.is_incomplete = True
+    else:
+        sql = copy(source, target)
+        change.add_fill(change.concealed(sql, "copy") if change.chance(0.3) else sql, PRE)
     change.ship_earlier()
-    _discard_source(change, may_wipe=False)
+    _discard_source(change, must_wipe=change.is_incomplete)
 
 
 def ended_copy(change: Change) -> None:
@@ -271,7 +277,7 @@ def ended_copy(change: Change) -> None:
         change.add_fill(change.fill(), PRE)
         change.add(trigger.drop(), POST)
     change.ship_earlier(writes_both=False)
-    change.add(change.drop_source(), POST, is_marked=change.chance())
+    _discard_source(change)
 
 
 def merged_together(change: Change) -> None:

@@ -17,7 +17,14 @@ _FLAGS_WITH_VALUE = ("--stage", "--reverse", "--fill", "--default")
 def typed(answer: Answer, draft: Draft, change: Change) -> Draft | None:
     """None if the fix has nothing to type."""
     draft = replace(draft, answers=(*draft.answers, answer))
-    ways: tuple[Callable[[Answer, Draft, Change], Draft | None], ...] = (_split, _backfill, _comments, _setting, _other_stage)
+    ways: tuple[Callable[[Answer, Draft, Change], Draft | None], ...] = (
+        _split,
+        _backfill,
+        _new_migration,
+        _comments,
+        _setting,
+        _other_stage,
+    )
     return next(filter(None, (way(answer, draft, change) for way in ways)), None)
 
 
@@ -53,6 +60,15 @@ def _backfill(answer: Answer, draft: Draft, change: Change) -> Draft | None:
     for own_path, text in zip(paths, texts, strict=True):
         draft = _edited(draft, own_path, text, flags)
     return draft
+
+
+def _new_migration(answer: Answer, draft: Draft, change: Change) -> Draft | None:
+    words, _, block = answer.fix.partition("\n")
+    if "in a new migration before this one" not in words:
+        return None
+    draft = _other_stage(answer, draft, change) or draft
+    number = _later(answer.problem.file, -1).partition("_")[0]
+    return None if any(path.startswith(number) for path in draft.files) else _edited(draft, f"{number}_new.sql", f"{dedent(block)}\n")
 
 
 def _has_statement(text: str) -> bool:
