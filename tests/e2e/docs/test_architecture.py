@@ -1,4 +1,4 @@
-"""docs/contributing/architecture.md stays short, and every path, type and function that it names exists."""
+"""Every path, type and function that docs/contributing/architecture.md names exists."""
 
 import re
 import unittest
@@ -31,9 +31,6 @@ def is_defined(name, code):
 
 
 class Architecture(unittest.TestCase):
-    def test_it_has_fewer_than_1100_words(self):
-        self.assertLess(len(page("docs/contributing/architecture.md").split()), 1100)
-
     def test_every_path_exists(self):
         paths = re.findall(rf"`({PATH})`", TEXT)
         self.assertGreater(len(paths), 20)

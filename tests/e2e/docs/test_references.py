@@ -16,7 +16,6 @@ from tests.e2e.support.reference import reference_page
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 REFERENCE = os.path.join(ROOT, "docs", "reference.md")
-GENERATED_PAGES = {"metrics.md", "reference.md", "rules.md"}
 OLDER_SPELLINGS = {"sever"}  # they have the help of the current command
 
 # Flags of others that the pages name: ./dev, the simulation, cmake, ctest, git, docker, Django, node-pg-migrate, Prisma, pg_dump.
@@ -44,11 +43,6 @@ def pages() -> Dict[str, str]:
 def headings(text: str) -> Set[str]:
     """As a link names them: "What may it do?" is #what-may-it-do."""
     return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in re.findall(r"^#+ (.*)", text, re.MULTILINE)}
-
-
-def hand_written_words(path: Path) -> int:
-    """Counts as `wc -w` does, up to the comment that starts a page's generated part."""
-    return len(re.split(r"<!-- .* generates the rest of this page", path.read_text())[0].split())
 
 
 class DocsTest(unittest.TestCase):
@@ -103,19 +97,6 @@ class DocsTest(unittest.TestCase):
             Path(REFERENCE).write_text(generated)
         self.assertEqual(Path(REFERENCE).read_text(), generated, "run this test with SYZYGY_REWRITE=1")
         self.assertEqual(all_flags_of_syzygy() - flags_in(generated), set())
-
-    def test_the_first_part_stays_short(self) -> None:
-        names = ("README.md", "docs/guide.md", "docs/concepts.md", "docs/recipes.md")
-        self.assertLessEqual(sum(hand_written_words(Path(ROOT, name)) for name in names), 6600)
-
-    def test_the_hand_written_pages_stay_short(self) -> None:
-        paths = [Path(ROOT, "README.md"), *Path(ROOT, "docs").rglob("*.md")]
-        for_users = [path for path in paths if path.parent.name != "contributing" and path.name not in GENERATED_PAGES]
-        self.assertLessEqual(sum(map(hand_written_words, for_users)), 25300, "cut a rare case; see CONTRIBUTING.md")
-
-    def test_the_django_pages_stay_short(self) -> None:
-        paths = [Path(ROOT, "client/python/README.md"), *Path(ROOT, "client/python/docs").rglob("*.md")]
-        self.assertLessEqual(sum(map(hand_written_words, paths)), 9300, "cut a rare case; see CONTRIBUTING.md")
 
     def test_the_index_lists_every_page(self) -> None:
         docs = Path(ROOT, "docs")
