@@ -1,4 +1,4 @@
-"""What a release that needs no decision may still do to running code: the exceptions in src/migration/SEMANTICS.md, and what check has printed."""
+"""What a release that needs no decision may still do to running code: the exceptions in docs/stages.md, and what check has printed."""
 
 import re
 from dataclasses import dataclass
