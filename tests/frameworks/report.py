@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from .changes import CHANGES
+from .changes import CHANGES, Change
 from .projects import PROJECTS
 
 MODES = ("syzygy", "control")
@@ -34,18 +34,32 @@ def recorded(mode: str) -> dict[str, Result]:
 
 def page() -> str:
     staged, control = map(recorded, MODES)
-    sections = ["## With Syzygy", _cells(staged), _totals(staged), "## With the framework's own command", _cells(control), _totals(control)]
+    sections = [
+        "## With Syzygy",
+        _totals(staged),
+        "Each change has the usual result in every framework, with these exceptions:",
+        _table(["Change", "Usual result", "Exceptions"], [_summary(change, staged) for change in CHANGES]),
+        "## With the framework's own command",
+        _totals(control),
+    ]
     return PAGE.read_text().partition(_GENERATED)[0] + _GENERATED + "".join(f"\n{section}\n" for section in sections)
 
 
-def _cells(results: dict[str, Result]) -> str:
-    rows = [[change.title, *(_cell(result["cells"].get(change.name)) for result in results.values())] for change in CHANGES]
-    return _table(["Change", *(PROJECTS[name].title for name in results)], rows)
+def _summary(change: Change, results: dict[str, Result]) -> list[str]:
+    """The change's title, its most common outcome, and the frameworks that have another."""
+    frameworks: dict[str, list[str]] = {}
+    for name, result in results.items():
+        if change.only in ("", name):
+            frameworks.setdefault(_outcome(result["cells"].get(change.name)), []).append(PROJECTS[name].title)
+    usual = max(frameworks, key=lambda outcome: len(frameworks[outcome]), default=_outcome(None))
+    exceptions = [f"{', '.join(titles)}: {outcome}." for outcome, titles in frameworks.items() if outcome != usual]
+    title = f"{change.title} ({PROJECTS[change.only].title} only)" if change.only else change.title
+    return [title, usual, " ".join(exceptions)]
 
 
-def _cell(cell: Result | None) -> str:
+def _outcome(cell: Result | None) -> str:
     if cell is None:
-        return ""
+        return "Not run"
     if not cell["finished"]:
         return "**Stops**"
     if not cell["passed"]:
