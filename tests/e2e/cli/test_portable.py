@@ -109,7 +109,7 @@ echo 'CREATE TABLE users (id int, name text);' > migrations/0001_users.sql && gi
     def test_the_hook_stops_a_commit_that_cannot_ship(self):
         commits = f"""\
 cat > .pre-commit-config.yaml <<'END'
-{self.blocks("Check before each commit")[0].content}END
+{code_blocks(sections(page("docs/lint.md"))["Check before each commit"])[0].content}END
 export PRE_COMMIT_HOME=$PWD/../pre-commit
 git add . && git commit -qm hook && {shlex.quote(sys.executable)} -m pre_commit install
 git worktree add -q ../branch && cd ../branch

@@ -1,4 +1,4 @@
-"""Runs the examples of the README, the guide and docs/local.md."""
+"""Runs the examples of the README and the guide, and the manual's examples that need no PostgreSQL."""
 
 import sqlite3
 import unittest
@@ -6,9 +6,15 @@ from contextlib import closing
 
 from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
 from ..support.postgres import Postgres
+from ..support.processes import free_port
 
 
 class Examples(ExampleTest):
+    def test_the_readmes_rename_works_in_an_empty_directory(self):
+        migrations = self.follow(code_blocks(sections(page("README.md"))["Rename a column"])) / "example/migrations"
+        self.assertEqual({file.name for file in migrations.iterdir()}, {"0001_users.sql", "0002_full_name.sql", "0002_full_name.steps"})
+        self.assertEqual((migrations / "0002_full_name.sql").read_text(), "ALTER TABLE users RENAME COLUMN name TO full_name;\n")
+
     def test_the_readme_migrates_once(self):
         (example,) = [block.content for block in code_blocks(page("README.md")) if "--quorum 3" in block.content]
         self.assertIn("--watch", example)
@@ -20,6 +26,19 @@ class Examples(ExampleTest):
         self.assertEqual(output.count("applied 0001_users"), 1, output)
         self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
         self.assertEqual(output.count("up    0001 "), 1, output)
+
+    def test_a_tool_for_mysql_runs_once_with_its_own_url(self):
+        (example,) = code_blocks(sections(page("docs/comparison.md"))["MySQL"])
+        script = f"""\
+printf '#!/bin/sh\\necho "$1 $DATABASE_URL" >> runs' > ../flyway && chmod +x ../flyway
+syzygyd --store memory: &
+for region in eu us ap; do SYZYGY_REGION=$region {example.content.strip()} & regions+=($!); done
+for region in "${{regions[@]}}"; do wait $region; done
+kill %1
+"""
+        url = f"mysql://127.0.0.1:{free_port()}/shop"
+        here = self.follow([Block("sh", script)], COMMIT="v2", DATABASE_URL=url)
+        self.assertEqual((here / "runs").read_text(), f"migrate {url}\n")
 
     def test_local_development(self):
         here = self.follow(code_blocks(page("docs/local.md")))
@@ -46,10 +65,15 @@ class Guide(ExampleTest):
         with self.server.connect("postgres") as connection:
             return [column.name for column in connection.execute("SELECT * FROM users").description]
 
+    def cleanup(self):
+        """The end of the guide. A recipe starts another number of instances, so only the failures are compared."""
+        guide = page("docs/guide.md")
+        return guide[guide.index("Stop the daemon") :].replace("0 queries failed, 4 instances served", "0 queries failed, ...")
+
     def continued_by(self, recipe):
         """The guide up to the first region's release, then the recipe, then the guide's cleanup."""
         guide = page("docs/guide.md")
-        return guide[: guide.index("## 6. ")] + sections(page("docs/recipes.md"))[recipe] + guide[guide.index("Stop the daemon") :]
+        return guide[: guide.index("## 6. ")] + sections(page("docs/recipes.md"))[recipe] + self.cleanup()
 
     def test_it_ships_a_rename(self):
         self.assertEqual(self.columns_after(page("docs/guide.md")), ["id", "full_name"])
@@ -63,7 +87,7 @@ class Guide(ExampleTest):
         release = Block("sh", "syzygy check --base main && git add . && git commit -qm plan\npipeline eu v2\n")
         old_insert = Block("sh", """psql "$DATABASE_URL" -c "INSERT INTO users VALUES (2, 'Bo')"\n""")
         roll_back = code_blocks(sections(page("docs/recipes.md"))["Roll back"])
-        start, end = code_blocks(guide[: guide.index("## 4. ")]), code_blocks(guide[guide.index("Stop the daemon") :])
+        start, end = code_blocks(guide[: guide.index("## 4. ")]), code_blocks(self.cleanup())
         self.follow([*start, *recipe, release, *roll_back, old_insert, *end], DATABASE_URL=self.server.url)
         with self.server.connect("postgres") as connection:
             self.assertEqual(connection.execute("SELECT plan FROM users").fetchall(), [("free",), ("free",)])

@@ -98,9 +98,6 @@ class Pages(ExampleTest):
     def in_a_region(self, blocks, before=""):
         self.follow([sh(PROJECT, REGIONS, before), *blocks, sh(STOP_DAEMON)], DATABASE_URL=self.url)
 
-    def test_the_readmes_rename(self):
-        self.locally(examples("README.md", ""), WITH_STEPS)
-
     def test_steps_files(self):
         self.locally([*examples("docs/steps.md", ""), *examples("docs/undo.md", "Abandon a half-finished change")], WITH_STEPS)
 

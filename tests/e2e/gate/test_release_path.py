@@ -163,7 +163,7 @@ class Demo(unittest.TestCase):
         env = {"PATH": "/usr/bin:/bin", "DATABASE_URL": "sqlite:production.db"}
         done = subprocess.run(command, input=typed, env=env, capture_output=True, text=True, start_new_session=True, timeout=3 * BOUND)
         self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertRegex(done.stdout, "(?s)exit code 65.*shop: Rolling out.*shop: Idle.*no errors", done.stderr)
+        self.assertRegex(done.stdout, "(?s)exit code 65.*shop: Rolling out.*shop: Idle.*0 queries failed, 4 instances served", done.stderr)
 
 
 class Help(unittest.TestCase):
