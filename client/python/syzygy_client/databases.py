@@ -51,6 +51,16 @@ def is_made_already(error: BaseException) -> bool:
     return state_of(error) in MADE_STATES or (not state_of(error) and "already exists" in str(error))  # SQLite has no states
 
 
+def estimated_rows(connection: BaseDatabaseWrapper, table: str) -> int:
+    """On PostgreSQL. It takes no lock. A table that has not been analysed yet has only the second estimate."""
+    with connection.cursor() as cursor:
+        cursor.execute(
+            "SELECT greatest(reltuples::bigint, pg_stat_get_live_tuples(oid)) FROM pg_class WHERE oid = to_regclass(%s)", [table]
+        )
+        (rows,) = cursor.fetchone() or (0,)
+    return int(rows)
+
+
 def tightened(setting: str, milliseconds: int, local: bool = True) -> str:
     """An SQL expression that lowers a timeout and never raises it."""
     return f"pg_catalog.set_config('{setting}', least(nullif({_milliseconds(setting)}, 0), {milliseconds})::text, {str(local).lower()})"

@@ -9,6 +9,7 @@ import socket
 import sys
 import time
 from contextlib import nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
 
 import django
@@ -30,7 +31,7 @@ from .forecast import expected_locks, is_repeatable, uses_transaction
 from .lock_wait import LockNotGranted, LockWait, StartOver
 from .manifest import MigrationFile
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
-from .progress import RECONNECTING, Progress
+from .progress import RECONNECTING, Progress, listening
 from .settings import RoundSettings
 from .step_guard import StepGuard
 
@@ -242,7 +243,7 @@ class Run:
         atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
         repeatable = fake or (atomic and is_repeatable(migration))
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
-        resumable = not atomic and getattr(migration, "resumable", False)  # online steps
+        resumable = not atomic and getattr(migration, "resumable", False)  # online steps, or ForEachRow
         before = _without_apps(state)  # applying a migration changes the state, even if it fails
         is_early = self._guards_old_code and step.stage == PRE_DEPLOY
         copies = self._keeper.copies_of(executor, migration, step.direction == DOWN, state, is_early, lambda: self._ask_gate(index))
@@ -256,7 +257,7 @@ class Run:
                 if copies is not None and copies.take(guard.before):
                     continue  # the gate may have closed meanwhile
                 with guard.atomic(migration, fake, self._settings.lock_timeout if repeatable else 0) if atomic else guard.outside():
-                    with copies.around(migration) if copies else nullcontext():
+                    with copies.around(migration) if copies else nullcontext(), listening(migration, partial(self._tell, index, step.id)):
                         state = apply(state)
                 break
             except (Busy, Unfinished) as error:

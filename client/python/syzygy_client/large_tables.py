@@ -7,14 +7,12 @@ from typing import Any, Callable, Set, Type
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
+from .databases import estimated_rows
 from .stages.config import is_third_party
 from .statements import is_plain_query, statements
 from .table_locks import ACCESS_EXCLUSIVE, may_scan, table_locks
 
 LARGE_ROWS = 100_000
-
-# Takes no lock. A table that has not been analysed yet has only the second estimate.
-_ROWS = "SELECT greatest(reltuples::bigint, pg_stat_get_live_tuples(oid)) FROM pg_class WHERE oid = to_regclass(%s)"
 
 
 def warning_about_large_tables(base: Type[MigrationExecutor], warn: Callable[[str], None]) -> Type[MigrationExecutor]:
@@ -53,9 +51,7 @@ class _Watch:
 
     def _check(self, table: str, mode: str) -> None:
         self._checked.add(table)
-        with self._connection.cursor() as cursor:
-            cursor.execute(_ROWS, [table])
-            (rows,) = cursor.fetchone() or (0,)
+        rows = estimated_rows(self._connection, table)
         if rows >= LARGE_ROWS:
             self._warn(
                 f"{self._migration} may scan or rewrite table {table} (about {rows:,} rows) under a lock in {mode} mode, which blocks "

@@ -1,14 +1,78 @@
 """The migration operations of this package."""
 
+from functools import partial
 from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
+from django.db import router
+from django.db.migrations import RunPython
 from django.db.migrations.operations.base import Operation
+from django.db.models import Q
 
 from .database_defaults import drop_default, set_default
 from .errors import SyzygyError
+from .functions import name_of
+from .rows.cursor import Cursor, StoredCursor, follow_history, running_migration
+from .rows.form import require_form
+from .rows.loop import Loop
+from .rows.report import Reporter
 from .stages import Stage
 from .take_back.missing import create_missing
 from .take_back.postponed import postponed, set_postponed
+
+RowCode = Callable[[Any, Any], object]
+
+
+class ForEachRow(RunPython):
+    """Calls ``code(apps, row)`` for each row of `model`, such as "Order" or "shop.Order", while that row is locked. `code` saves the row.
+
+    Short batches commit with a cursor, so an interrupted migration resumes, and changes each row once. If a batch is rolled back, `code`
+    is called again for its rows. `where` selects the rows for `code`; `reverse_code` gets all rows.
+
+    Its migration must have ``atomic = False``, and no other kind of operation.
+    """
+
+    loops_over_rows = True
+
+    def __init__(self, model: str, code: RowCode, reverse_code: Optional[RowCode] = None, where: Optional[Q] = None) -> None:
+        if not isinstance(model, str):
+            raise ValueError('ForEachRow needs the name of a model, such as "Order" or "shop.Order"')
+        if not callable(code) or not (reverse_code is None or callable(reverse_code)):
+            raise ValueError("code and reverse_code of ForEachRow must be functions that take (apps, row); pass a condition as where=Q(…)")
+        if where is not None and not isinstance(where, Q):
+            raise ValueError("where of ForEachRow must be a Q object, such as Q(total__isnull=True)")
+        super().__init__(code, reverse_code, atomic=False)
+        self.model, self.where = model, where
+        follow_history()  # already now, because --fake never calls the operation
+
+    def deconstruct(self) -> Tuple[str, List[Any], Dict[str, Any]]:
+        names = ("model", "code", "reverse_code", "where")
+        return type(self).__name__, [], {name: getattr(self, name) for name in names if getattr(self, name) is not None}
+
+    def database_forwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
+        self._run(app_label, schema_editor.connection, from_state, backward=False)
+
+    def database_backwards(self, app_label: str, schema_editor: Any, from_state: Any, to_state: Any) -> None:
+        if self.reverse_code is None:
+            raise NotImplementedError("ForEachRow cannot be reverted without reverse_code")
+        self._run(app_label, schema_editor.connection, from_state, backward=True)
+
+    def describe(self) -> str:
+        return f"Call {name_of(self.code)}() for each row of {self.model}"
+
+    def model_label(self, app_label: str) -> str:
+        app, _, name = self.model.rpartition(".")
+        return f"{app or app_label}.{name.lower()}"
+
+    def _run(self, app_label: str, connection: Any, state: Any, backward: bool) -> None:
+        migration = running_migration(self)
+        if migration:
+            require_form(migration)
+        code, where = (self.reverse_code, None) if backward else (self.code, self.where)  # changed rows rarely match any more
+        state.clear_delayed_apps_cache()
+        model = state.apps.get_model(self.model_label(app_label))
+        if code is not RunPython.noop and router.allow_migrate_model(connection.alias, model):
+            cursor = StoredCursor(connection, migration, self, backward) if migration else Cursor()
+            Loop(connection, model, partial(code, state.apps), where, cursor, Reporter(connection, model, migration)).run()
 
 
 class IgnoreMigration(Operation):

@@ -1,13 +1,15 @@
 """What the applier is doing, as values. The daemon acts on the typed fields of ``StepProgress``, and displays the coded note."""
 
 from dataclasses import dataclass
-from typing import Optional
+from typing import Any, Callable, ContextManager, Optional
 
 from .daemon import Message
+from .patching import replaced
 
 RUNNING = "KIND_RUNNING"
 LOCK_WAIT = "KIND_LOCK_WAIT"
 RECONNECTING = "KIND_RECONNECTING"
+_LISTENERS = "syzygy_listeners"  # an attribute of a migration while it runs
 
 
 @dataclass(frozen=True)
@@ -36,3 +38,13 @@ class Progress:
         if self.waited:
             fields["waited"] = f"{self.waited:.3f}s"
         return fields
+
+
+def listening(migration: Any, listener: Callable[[Progress], None]) -> ContextManager[None]:
+    """Meanwhile, `listener` gets what the migration's operations announce."""
+    return replaced(migration, _LISTENERS, (*getattr(migration, _LISTENERS, ()), listener))
+
+
+def announce(migration: Any, progress: Progress) -> None:
+    for listener in getattr(migration, _LISTENERS, ()):
+        listener(progress)

@@ -2,14 +2,15 @@
 
 import ast
 import enum
-import functools
 import inspect
 import sys
 import textwrap
-from contextlib import suppress
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
+from typing import AbstractSet, Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
 
+from .functions import model_asked_for, name_of, unwrapped, variables_around
+from .rows.form import is_loop
 from .statements import statements
+from .unlocked_saves import unlocked_saves
 
 
 class Finding(NamedTuple):
@@ -28,43 +29,35 @@ def look_at(operation: Any) -> List[Finding]:
     found: List[Finding] = []
     if operation.reverse_code is None:
         found.append(
-            Finding("no-way-back", "warning", f"{_name(operation.code)}() has no reverse_code, and so the migration cannot be reverted", 0)
+            Finding(
+                "no-way-back", "warning", f"{name_of(operation.code)}() has no reverse_code, and so the migration cannot be reverted", 0
+            )
         )
     for function in (operation.code, operation.reverse_code):
         if function is not None:
             backward = function is not operation.code  # the SQL of a revert is not linted in RunSQL either
-            findings = _look_at_function(function, True, set())
+            findings = _look_at_function(function, not is_loop(operation), set())
             found.extend(one for one in findings if one not in found and not (backward and one.rule == "sql-in-python"))
     return found
 
 
-def _name(function: Any) -> str:
-    return getattr(_unwrapped(function), "__name__", "?")
+def look_at_saves(operation: Any, is_atomic: bool, new_models: AbstractSet[str]) -> Iterator[Finding]:
+    """`is_atomic`: its migration is. `new_models`: those that the migration creates, in lower case."""
+    gets_row = is_loop(operation)
+    for function in filter(None, (operation.code, operation.reverse_code)):
+        for save in unlocked_saves(function, gets_row, is_atomic or gets_row or bool(operation.atomic), new_models):
+            message = (
+                f"{save.function}() calls {save.method}() for rows that were read without a lock, which can undo the application's writes"
+            )
+            yield Finding("unlocked-save", "error", message, save.line, save.file)
 
 
-def _unwrapped(function: Any) -> Any:
-    """The underlying function of a partial(), a decorated function or a callable object."""
-    while isinstance(function, functools.partial):
-        function = function.func
-    function = inspect.unwrap(function)
-    return function.__call__ if callable(function) and not inspect.isroutine(function) else function
-
-
-def _around(function: Any) -> Dict[str, Any]:
-    """The global and closure variables of a function, by name."""
-    around = dict(getattr(function, "__globals__", {}))
-    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
-        with suppress(ValueError):  # never assigned
-            around[name] = cell.cell_contents
-    return around
-
-
-def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[str]) -> Iterator[Finding]:
-    function, partial = _unwrapped(function), function
+def _look_at_function(function: Callable[..., Any], gets_editor: bool, seen: Set[str]) -> Iterator[Finding]:
+    function, partial = unwrapped(function), function
     code = getattr(function, "__code__", None)
     if code is None:  # built in
         return
-    name, file, first = _name(function), code.co_filename, code.co_firstlineno
+    name, file, first = name_of(function), code.co_filename, code.co_firstlineno
     seen.add(name)
     tree = _tree(function)
     if tree is None:  # a lambda within an expression, or a function without source
@@ -74,13 +67,13 @@ def _look_at_function(function: Callable[..., Any], outermost: bool, seen: Set[s
         return
     named = [argument.arg for argument in tree.args.args[inspect.ismethod(function) :]]
     usual = len(named) >= 2 and named[0] in ("apps", "_apps") and named[1] in ("schema_editor", "_schema_editor")
-    if outermost and name != "noop" and partial is function and not usual:
+    if gets_editor and name != "noop" and partial is function and not usual:
         message = f"{name}() should take (apps, schema_editor)"
         yield Finding("python-arguments", "note", message, first, file, hashed=f"{message}, as every reader expects")
     yield from (one._replace(line=first + one.line - 1, file=file) for one in _models(tree, name, function))
     for node in ast.walk(tree):
         if isinstance(node, ast.Assign) and len(node.targets) == 1 and isinstance(node.targets[0], ast.Name):
-            model = _model_asked_for(node.value)
+            model = model_asked_for(node.value)
             if model and model.replace("_", "").lower() != node.targets[0].id.replace("_", "").lower():
                 variable, line = node.targets[0].id, first + node.lineno - 1
                 message = f"{name}() assigns the model {model} to a variable named {variable}"
@@ -99,7 +92,7 @@ def _executed_sql(call: ast.Call, function: Any) -> str:
     if not isinstance(call.func, ast.Attribute) or call.func.attr not in ("execute", "executemany", "executescript") or not given:
         return ""
     argument = given[0]
-    text = _around(function).get(argument.id) if isinstance(argument, ast.Name) else getattr(argument, "value", None)
+    text = variables_around(function).get(argument.id) if isinstance(argument, ast.Name) else getattr(argument, "value", None)
     if isinstance(argument, ast.JoinedStr):
         text = "".join(str(part.value) if isinstance(part, ast.Constant) else "…" for part in argument.values)
     if not isinstance(text, str):
@@ -121,7 +114,7 @@ def _imported(function: str, model: str, line: int, file: str = "") -> Finding:
 
 def _models(tree: ast.FunctionDef, name: str, function: Any) -> Iterator[Finding]:
     """Reports the first use of each model that does not come from apps.get_model()."""
-    around = _around(function)
+    around = variables_around(function)
     imported: Dict[str, Any] = {}  # by local name
     own: Set[str] = {argument.arg for argument in tree.args.args}
     for node in ast.walk(tree):
@@ -192,12 +185,3 @@ def _tree(function: Callable[..., Any]) -> "Optional[ast.FunctionDef]":
     except (OSError, TypeError, SyntaxError):  # SyntaxError: a lambda within an expression
         return None
     return next((node for node in tree.body if isinstance(node, ast.FunctionDef)), None)
-
-
-def _model_asked_for(call: ast.expr) -> str:
-    """The model's name in apps.get_model("app", "Model") or apps.get_model("app.Model")."""
-    if not isinstance(call, ast.Call) or not isinstance(call.func, ast.Attribute) or call.func.attr != "get_model":
-        return ""
-    values = [*call.args, *(keyword.value for keyword in call.keywords if keyword.arg == "model_name")]
-    texts = [value.value for value in values if isinstance(value, ast.Constant) and isinstance(value.value, str)]
-    return texts[-1].rpartition(".")[2] if texts else ""

@@ -26,6 +26,8 @@ def good(apps: Any, schema_editor: Any) -> None:
 
     Order = apps.get_model("shop", "Order")  # noqa: F841
     order_line = apps.get_model("shop.OrderLine")  # noqa: F841
+    for name in ("Order", "Invoice"):
+        model = apps.get_model("shop", name)  # noqa: F841
 
 
 def imports(apps: Any, schema_editor: Any) -> None:

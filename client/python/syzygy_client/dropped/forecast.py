@@ -10,6 +10,7 @@ from django.db.migrations.state import ProjectState
 from ..forecast import is_built_in, scripts
 from ..lint.sql import collecting_editor, flat
 from ..online.step import Step
+from ..rows.form import is_loop
 from ..statements import with_blocks_opened
 from .moves import moves_in
 from .reader import Loss, Reader, destroys
@@ -47,6 +48,8 @@ def forecast_operations(
     has_sql = runs_code = False
     changes = list(_changes(app, operations, before))
     for operation, old, new in reversed(changes) if backward else changes:
+        if is_loop(operation):  # it changes rows, of which no copy is kept
+            continue
         if isinstance(operation, migrations.RunPython):
             runs_code |= (operation.reverse_code if backward else operation.code) is not migrations.RunPython.noop
             continue

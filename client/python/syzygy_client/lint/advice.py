@@ -3,9 +3,11 @@
 import re
 from typing import Dict, NamedTuple, Tuple
 
+from ..rows.form import FORM
+
 _CONCURRENTLY = "In a separate migration with atomic = False, use django.contrib.postgres.operations."
 _NOT_NULL = (
-    "Add the field with null=True and deploy code that fills it. Backfill old rows in batches (RunPython, atomic = False). Then run "
+    "Add the field with null=True and deploy code that fills it. Backfill old rows in batches (ForEachRow, atomic = False). Then run "
     "AlterField to null=False, after the deployment."
 )
 _NEW_COLUMN = "Give the field db_default=… (Django 5.0 or later): inserts by old code then get that value. Or use null=True, especially if it is unique."
@@ -19,8 +21,15 @@ _FOREIGN_KEY = (
     "CONSTRAINT in a separate migration."
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
-_RETYPE = "Add a new field, write to both, backfill old rows in batches (RunPython, atomic = False), switch reads to the new field, then remove the old one."
-BATCHES = "In a migration with atomic = False, use RunPython with a loop that changes a few thousand rows at a time, or use a separate management command. Keep the stage; each batch commits separately."
+_RETYPE = "Add a new field, write to both, backfill old rows in batches (ForEachRow, atomic = False), switch reads to the new field, then remove the old one."
+BATCHES = "In a migration with atomic = False, use ForEachRow from syzygy_client.operations, or RunPython with a loop that calls update() for a few thousand rows at a time. Keep the stage; each batch commits separately."
+LOCK_OTHER_ROWS = "ForEachRow locks only the row that it passes. Read any other row with select_for_update(), or change it with update()."
+_LOCK_ROWS = """\
+1. If SQL can compute a new field from its row, one release is enough on PostgreSQL: put AddField, a RunSQL with the UPDATE, and any \
+RemoveField into one migration, and run manage.py syzygysplit for it. Triggers then also cover old code's writes.
+2. Otherwise, use ForEachRow("Model", change) from syzygy_client.operations, once for each model, in a migration with atomic = False and no \
+other kind of operation. It locks short batches, and calls change(apps, row), which saves the row.
+3. For a small table, read the rows with select_for_update() in an atomic migration. Their writers then wait until it ends."""
 
 INSTEAD: Dict[str, str] = {
     "create-index": f"{_CONCURRENTLY}AddIndexConcurrently. For a field's db_index=True: Meta.indexes instead.",
@@ -39,7 +48,7 @@ INSTEAD: Dict[str, str] = {
     "dropped-table-blocks-deletes": "Before the deployment, AlterField its foreign keys to db_constraint=False.",
     "late-addition": "Move the operation to a pre-deploy migration.",
     "replaced-column": "To keep the values, use RenameField or AlterField instead of RemoveField and AddField.",
-    "generated-column": "Add an ordinary field with null=True, set it in the code, and backfill old rows in batches (RunPython, atomic = False).",
+    "generated-column": "Add an ordinary field with null=True, set it in the code, and backfill old rows in batches (ForEachRow, atomic = False).",
     "rename-column": 'Keep the column: RenameField together with db_column="old name" (in SeparateDatabaseAndState, or one AlterField). Nothing changes in the database.',
     "rename-table": 'Keep the table: db_table = "old name" in the Meta of the renamed model. No table changes, unless the model has a many-to-many relation without a through model.',
     "rename-content-type": (
@@ -69,7 +78,7 @@ INSTEAD: Dict[str, str] = {
     "change-type": _RETYPE,
     "narrow-type": _RETYPE,
     "rewrite-type": _RETYPE,
-    "volatile-default": "Add the field with null=True, fill the rows in batches (RunPython, atomic = False), then AlterField.",
+    "volatile-default": "Add the field with null=True, fill the rows in batches (ForEachRow, atomic = False), then AlterField.",
     "update-everything": BATCHES,
     "stale-fill": "Fill the column in a post-deploy migration, when no old code writes to the table. That also overwrites what new code has written, including its NULLs.",
     "late-update": "Add a WHERE that matches only the rows of old code, or run the UPDATE before the deployment.",
@@ -103,6 +112,12 @@ OWN: Dict[str, Rule] = {
         "The lock is held until the transaction ends: even a SELECT on that table is blocked while the Python code runs.",
         "Move the RunPython to a separate migration.",
     ),
+    "unlocked-save": Rule(
+        "loses data", "error",
+        "If the application changes a row after the migration has read it, the migration stores outdated values. save() writes every field.",
+        _LOCK_ROWS,
+    ),
+    "for-each-row": Rule("cannot work", "error", "Each batch must commit separately, so migrate refuses the migration.", FORM),
     "state-only-removal": Rule(
         "breaks new code", "error",
         "New code omits the column, so every INSERT fails until the column is dropped.",

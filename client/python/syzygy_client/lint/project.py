@@ -9,7 +9,7 @@ from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
 from django.db import DEFAULT_DB_ALIAS, connections
-from django.db.migrations import RunPython, RunSQL
+from django.db.migrations import CreateModel, RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..backfills import backfill_advice, is_batched, marked_operations
@@ -20,14 +20,16 @@ from ..online.migration import is_written_atomic
 from ..online.planning import obstacle, supports_steps
 from ..online.steps_file import StepsError, StepsFile
 from ..online.steps_file import load as load_steps
-from ..run_python import look_at
+from ..rows.form import is_loop, why_malformed
+from ..run_python import Finding as CodeFinding
+from ..run_python import look_at, look_at_saves
 from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
 from ..stages.inference import Inference, Origin
 from ..stages.losses import Loss, of_release, of_unknown_releases
 from ..stages.order import misordered, order_advice
 from ..stages.verdict import Kind
-from .advice import INSTEAD, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
+from .advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
 from .program import Failed, run
 from .report import Finding, Report
@@ -336,10 +338,8 @@ class Project:
             if isinstance(operation, RunPython):
                 pythons += 1
                 for found in look_at(operation):
-                    here = os.path.abspath(found.file or source.absolute) == source.absolute
-                    where = "" if here else f" ({shown_path(found.file)}:{found.line})"
-                    hashed = found.hashed and found.hashed + where
-                    self._add(report, key, found.rule, found.message + where, number, line=found.line if here else 0, hashed=hashed)
+                    self._add_of_code(report, key, number, found)
+                self._look_at_saves(report, key, number, operation)
                 locked = (
                     locked_by(part for part in written.parts if not part.late and part.pythons < pythons)
                     if self.dialect == "postgresql"
@@ -359,6 +359,8 @@ class Project:
                     )
             elif isinstance(operation, RunSQL) and not operation.reversible:
                 self._add(report, key, "no-way-back", "RunSQL has no reverse_sql, and so the migration cannot be reverted", number)
+        if why := why_malformed(migration):
+            self._add(report, key, "for-each-row", f"the migration {why}")
         for number in () if is_batched(migration, self.connection) else marked_operations(migration):
             self._add(report, key, "backfill-marker", "RunSQL is marked as a backfill, but would run as one statement", number)
         for number, table, column in abandoned_columns(self.loader, key):
@@ -369,6 +371,23 @@ class Project:
                 self._add(
                     report, key, "sql-unknown", f"its SQL cannot be generated: {why}", number, hashed=f"its SQL cannot be told: {why}"
                 )
+
+    def _look_at_saves(self, report: Report, key: Key, number: int, operation: Any) -> None:
+        migration, rule = self.loader.graph.nodes[key], OWN["unlocked-save"]
+        if not self._is_release or migration.replaces:
+            rule = rule._replace(severity="off")  # still found, so that its ignore comment counts as used
+        if is_loop(operation):
+            rule = rule._replace(safe=LOCK_OTHER_ROWS)
+        new_models = {earlier.name_lower for earlier in migration.operations[:number] if isinstance(earlier, CreateModel)}
+        for found in look_at_saves(operation, migration.atomic, new_models):
+            self._add_of_code(report, key, number, found, rule)
+
+    def _add_of_code(self, report: Report, key: Key, number: int, found: CodeFinding, known: Optional[Rule] = None) -> None:
+        own_file = self.source(key).absolute
+        here = os.path.abspath(found.file or own_file) == own_file
+        where = "" if here else f" ({shown_path(found.file)}:{found.line})"
+        hashed = found.hashed and found.hashed + where
+        self._add(report, key, found.rule, found.message + where, number, known, line=found.line if here else 0, hashed=hashed)
 
     @property
     def _is_release(self) -> bool:

@@ -36,6 +36,7 @@ from ..progress import Progress
 from ..protection import protecting_rows
 from ..recovery import interruption_text
 from ..release_check import record_release
+from ..rows.executor import with_row_loops
 from ..settings import DURATION_MAX, RoundSettings, duration_of
 from ..stages import config as stage_config
 from ..stages.planning import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
@@ -70,10 +71,11 @@ def is_pre_deploy(options: Mapping[str, Any]) -> bool:
 
 
 def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
-    """Adds online steps, and the checks for migrations that would lose data or block the application for long."""
+    """Adds online steps, loops over rows, and the checks for migrations that would lose data or block the application for long."""
     base = with_online_steps(skipping_finished(base), verifies=not (options.get("fake") or options.get("wait")))
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
+    base = with_row_loops(base, partial(_say, command, options))
     return warning_about_large_tables(
         refusing_backfills(protecting_rows(restoring_removals(base))), lambda text: command.stderr.write(f"syzygy: warning: {text}")
     )
@@ -280,9 +282,7 @@ class Migrate:
                 return
 
     def say(self, text: str) -> None:
-        if self.options["verbosity"]:
-            self.command.stdout.write(f"syzygy: {text}")
-            self.command.stdout.flush()
+        _say(self.command, self.options, text)
 
     def blocked(self, progress: Progress) -> None:
         """Reports the session that blocks this process."""
@@ -290,6 +290,12 @@ class Migrate:
 
     def warn(self, text: str) -> None:
         self.command.stderr.write(f"syzygy: warning: {text}")
+
+
+def _say(command: BaseCommand, options: Mapping[str, Any], text: str) -> None:
+    if options["verbosity"]:
+        command.stdout.write(f"syzygy: {text}")
+        command.stdout.flush()
 
 
 def _last(recent: Tuple[Any, ...]) -> str:

@@ -14,9 +14,10 @@ from typing import Any, Callable, ContextManager, Iterator, Mapping, Optional
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
 from ..casts import step_corrector
-from ..databases import SERIALIZATION_FAILURE, is_lock_timeout, state_of
+from ..databases import state_of
 from ..dropped.forecast import forecast_sql
 from ..dropped.step import run_online_step
+from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from ..statements import statement_texts
 from .names import with_live_names
 from .position import Position, Reached
@@ -25,9 +26,6 @@ from .steps_file import StepsError, load
 
 BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writer waits for one of its rows
 BATCH_PAGES = (4, 200)
-ROW_WAIT = "100ms"  # below deadlock_timeout, so that the batch gives way and not the application
-ROW_WAITS_MAX = 1500  # for one batch, which is five minutes with the pauses; then the migration fails
-ROW_PAUSE_SECONDS = 0.1
 
 _RAISED = "P0001"  # by a precondition in the generated SQL
 _PAGES = """
@@ -162,19 +160,15 @@ class Runner:
         self._transaction("")
 
     def _batch(self, sql: str) -> float:
-        """Returns the seconds that it took."""
-        waits = 0
-        while True:
+        """Returns the seconds that its last attempt took."""
+
+        def attempt() -> float:
             began = time.monotonic()
-            try:
-                with transaction.atomic(using=self._connection.alias):
-                    self._execute(f"SET LOCAL lock_timeout = '{ROW_WAIT}'; {sql}")
-                return time.monotonic() - began
-            except DatabaseError as error:
-                waits += 1
-                if waits > ROW_WAITS_MAX or not (is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE):
-                    raise
-            time.sleep(ROW_PAUSE_SECONDS)
+            self._execute(f"{LIMIT_ROW_WAIT}; {sql}")
+            return began
+
+        began = commit_batch(self._connection, attempt)
+        return time.monotonic() - began
 
     @contextmanager
     def _begun(self, clean_up: Callable[[], object]) -> Iterator[None]:

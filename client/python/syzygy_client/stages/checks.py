@@ -20,6 +20,7 @@ from ..online.binding import RECENT_MIGRATIONS, stale_steps
 from ..online.in_tests import is_test_database
 from ..online.migration import verify
 from ..online.steps_file import StepsError
+from ..rows.form import FORM, why_malformed
 from .config import ACCEPTED, AFTER, Key, enabled, is_third_party, number_of
 from .findings import review_each
 from .history import history_of
@@ -74,6 +75,7 @@ def _messages(app_configs: Optional[Sequence[Any]]) -> Iterator[checks.CheckMess
         judged = keys & _written_with_stages(inference)
         yield from _summarized(inference, keys - judged, [*_without_stage(inference, keys), *_losing_data(inference, keys)])
         yield from _with_stale_steps(inference, keys)
+        yield from _with_malformed_loops(inference, keys)
         yield from _with_findings(inference, judged)
         yield from _behind_post_deploy(inference, judged)
     known = {*loader.migrated_apps, *(".".join(key) for key in loader.disk_migrations)}
@@ -154,6 +156,12 @@ def _with_stale_steps(inference: Inference, keys: Set[Key]) -> Iterator[checks.C
     for one in stale:
         if (one.migration.app_label, one.migration.name) not in applied:
             yield checks.Error(f"Its steps cannot be used: {one.message()}.", one.hint(), str(one.migration), "syzygy_client.E105")
+
+
+def _with_malformed_loops(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
+    for key in sorted(keys):
+        if why := why_malformed(inference.graph.nodes[key]):
+            yield checks.Error(f"This migration {why}.", FORM, ".".join(key), "syzygy_client.E108")
 
 
 def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:

@@ -10,6 +10,7 @@ from typing import AbstractSet, Any, FrozenSet, Iterable, Iterator, List, NamedT
 from django.db import migrations
 
 from ..forecast import scripts
+from ..rows.form import is_loop
 from ..statements import statement_texts, statements
 from .operations import NO_EFFECT, is_empty_function
 
@@ -58,6 +59,7 @@ def code_of_python(operation: Any) -> Optional[DataCode]:
         while isinstance(function, functools.partial):
             function = function.func
         arguments = [getattr(operation.code, "args", ""), getattr(operation.code, "keywords", "")]
+        arguments += [operation.model, operation.where] if is_loop(operation) else []
         return None if is_empty_function(operation.code) else _of_function(function, arguments)
     kinds = [kind for kind in type(operation).__mro__ if kind not in (migrations.operations.base.Operation, object)]
     if any(kind.__module__.partition(".")[0] in _KNOWN_PACKAGES or kind.__name__ in NO_EFFECT for kind in kinds):

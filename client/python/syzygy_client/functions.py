@@ -1,0 +1,37 @@
+"""Inspects the functions of a data migration without calling them. Needs nothing but the standard library."""
+
+import ast
+import functools
+import inspect
+from contextlib import suppress
+from typing import Any, Dict
+
+
+def name_of(function: Any) -> str:
+    return getattr(unwrapped(function), "__name__", "?")
+
+
+def unwrapped(function: Any) -> Any:
+    """The underlying function of a partial(), a decorated function or a callable object."""
+    while isinstance(function, functools.partial):
+        function = function.func
+    function = inspect.unwrap(function)
+    return function.__call__ if callable(function) and not inspect.isroutine(function) else function
+
+
+def variables_around(function: Any) -> Dict[str, Any]:
+    """The global and closure variables of a function, by name."""
+    around = dict(getattr(function, "__globals__", {}))
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+        with suppress(ValueError):  # never assigned
+            around[name] = cell.cell_contents
+    return around
+
+
+def model_asked_for(call: ast.expr) -> str:
+    """The model's name in apps.get_model("app", "Model") or apps.get_model("app.Model")."""
+    if not isinstance(call, ast.Call) or not isinstance(call.func, ast.Attribute) or call.func.attr != "get_model":
+        return ""
+    values = [*call.args[:2], *(keyword.value for keyword in call.keywords if keyword.arg == "model_name")]
+    name = values[-1].value if values and isinstance(values[-1], ast.Constant) else None
+    return name.rpartition(".")[2] if isinstance(name, str) else ""
