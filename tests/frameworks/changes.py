@@ -13,6 +13,7 @@ from .schema import (
     CreateTable,
     DropColumn,
     EditModel,
+    Loop,
     Program,
     RenameColumn,
     RenameTable,
@@ -50,6 +51,7 @@ _TICKETS = (
     Column("subject", "text"),
     Column("queue", "text", null=True, choices=("sales",)),
     Column("channel", "enum", labels=("mail", "telex")),
+    Column("state", "text", null=True, choices=("open", "closed", "new")),
 )
 FIRST_RELEASE = Release(
     [
@@ -225,6 +227,17 @@ def _retire_choice() -> Change:
     )
 
 
+def _loop(*earlier: Migration, locks_batches: bool) -> Release:
+    """A post-deploy loop replaces a value that new code no longer writes."""
+    loop = Migration(Loop("tickets", "state", "new", "open", locks_batches), marker="stage post_deploy")
+    return Release([*earlier, loop], [EditModel("tickets", "state", {"choices": ("open", "closed")})], replaced={"state": ("new", "open")})
+
+
+def _django_loop() -> Change:
+    detour = Detour("Locked batches", "ForEachRow", [_loop(locks_batches=True)])
+    return Change("loop", "Change rows in a loop", "ticket", [_loop(locks_batches=False)], detour, only="django")
+
+
 def _rename_table() -> Change:
     release = Release([Migration(RenameTable("tickets", "issues", "Issue"))], answers=["--bridge-renames --stage pre_deploy"])
     detour = Detour("Model only", "db_table", [Release([Migration(RenameTable("tickets", "tickets", "Issue"))])])
@@ -280,6 +293,7 @@ CHANGES = (
     _hstore(),
     _ruby_data(),
     _retire_choice(),
+    _django_loop(),
     _rename_table(),
     _view_edit(),
     _view_revert(),

@@ -4,14 +4,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from .schema import Operation, Program, Schema, Sql, changed
+from .schema import DataChange, Operation, Schema, changed
 
 
 class Migration:
     def __init__(self, *operations: Operation, marker: str = "", by_hand: bool = False) -> None:
         self.operations = operations
         self.marker = marker  # the directive that the recipe prescribes, without "-- syzygy:"
-        self.by_hand = by_hand or self.has(Sql | Program)  # no generator writes it from the models
+        self.by_hand = by_hand or self.has(DataChange)  # no generator writes it from the models
 
     def has(self, kind: Any) -> bool:
         return any(isinstance(operation, kind) for operation in self.operations)

@@ -141,14 +141,27 @@ class Program:
     text: str
 
 
-Operation = CreateTable | RenameTable | WidenKey | AddColumn | _OnColumn | Sql | Program
+@dataclass(frozen=True)
+class Loop:
+    """A data migration that reads every row, replaces one value of a column, and saves the row. Each project writes it in its language."""
+
+    table: str
+    column: str
+    old: str
+    new: str
+    locks_batches: bool = False  # as Syzygy advises; otherwise as the framework's manual shows
+    row_seconds: float = 0.03  # a pause before each save, which stands for a large table, so that requests arrive meanwhile
+
+
+DataChange = Sql | Program | Loop
+Operation = CreateTable | RenameTable | WidenKey | AddColumn | _OnColumn | DataChange
 
 
 def changed(schema: Schema, operations: Iterable[Operation]) -> Schema:
     for operation in operations:
         if isinstance(operation, CreateTable):
             schema = {**schema, operation.table.name: operation.table}
-        elif not isinstance(operation, Sql | Program):
+        elif not isinstance(operation, DataChange):
             tables = {**schema, operation.table: _changed_table(schema[operation.table], operation)}
             schema = {table.name: table for table in tables.values()}
     return schema

@@ -28,6 +28,20 @@ _FIELDS = {
     "boolean": "BooleanField(",
     "jsonb": "JSONField(",
 }
+_LOOP = """import time
+from syzygy_client.operations import ForEachRow
+
+def change(apps, row):
+    time.sleep({loop.row_seconds})
+    if row.{loop.column} == {loop.old!r}:
+        row.{loop.column} = {loop.new!r}
+    row.save()
+
+def change_all(apps, schema_editor):
+    for row in apps.get_model("shop", "{model}").objects.all():
+        change(apps, row)
+
+"""
 
 
 class Django(Project):
@@ -72,8 +86,7 @@ class Django(Project):
         path = min(self.checkout.root.glob(f"shop/migrations/*_{name}.py"))  # a merge may follow it
         head = path.read_text().partition("    operations = ")[0].replace("import migrations", "import migrations, models")
         stage = '    stage = "post_deploy"\n' if migration.marker else ""
-        operations = "".join(f"        migrations.{_operation(one, schema)},\n" for one in migration.operations)
-        path.write_text(f"{head}{stage}    operations = [\n{operations}    ]\n")
+        path.write_text(_completed(head + stage, migration, schema))
         if not migration.marker:
             self._to_split.append(path.stem)
 
@@ -109,6 +122,18 @@ class Django(Project):
                 raise Refused(outcome.output)
             self._given.append(subject_of(answer))
             command += f" {answer}" if subject_of(answer) in ("--reverse", "--stage") else f" --flag={answer.replace(' ', '=', 1)}"
+
+
+def _completed(head: str, migration: Migration, schema: s.Schema) -> str:
+    """`head` is the migration's file up to its operations."""
+    match migration.operations:
+        case [s.Loop() as loop]:
+            model = schema[loop.table].model
+            call = f"ForEachRow('{model}', change" if loop.locks_batches else "migrations.RunPython(change_all"
+            body = f"    atomic = {not loop.locks_batches}\n    operations = [{call}, migrations.RunPython.noop)]\n"
+            return _LOOP.format(loop=loop, model=model) + head + body
+    operations = "".join(f"        migrations.{_operation(one, schema)},\n" for one in migration.operations)
+    return f"{head}    operations = [\n{operations}    ]\n"
 
 
 def _model(table: s.Table, schema: s.Schema) -> str:
