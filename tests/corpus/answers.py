@@ -70,6 +70,8 @@ class Answers:
             flags = [f"{word}={next(words)}" if word in WITH_VALUE else word for word in words if word in SWITCHES + WITH_VALUE]
             if new := [_with_value(flag, refusal, value_for) for flag in flags if _subject_of(flag) not in given]:
                 offers.append(new)
+        # A second run is wrong for most statements, so the corpus takes it only where split recommends it.
+        offers[1:] = [flags for flags in offers[1:] if not any(flag.endswith("=both") for flag in flags)]
         return sorted(offers, key=lambda flags: any(flag.endswith("pre_deploy") for flag in flags))
 
 

@@ -109,6 +109,11 @@ class AnswersTest(unittest.TestCase):
         self.assertEqual(found, [("--bridge-renames", "--stage=3=post_deploy"), ("--bridge-renames", "--stage=3=pre_deploy")])
         self.assertEqual(self.flags(Answers(found[0]), self.question(f"{command} 3=post_deploy")), [])
 
+    def test_both_stages_are_taken_only_as_the_first_offer(self) -> None:
+        pre, post, both = (f"syzygy split db/2.sql --stage {stage}" for stage in ("pre_deploy", "post_deploy", "both"))
+        self.assertEqual(self.flags(Answers(), self.question(both, pre, post)), [("--stage=both",), ("--stage=pre_deploy",)])
+        self.assertEqual(self.flags(Answers(), self.question(pre, both)), [("--stage=pre_deploy",)])
+
     def test_a_dropped_column_gets_a_value_of_its_type_or_else_null(self) -> None:
         command = "syzygy split db/2.sql --default a.b="
         question = self.question(f"{command}EXPRESSION", f"if unused: {command}NULL", problem="drops it")
