@@ -75,7 +75,11 @@ class UndoTest(DeveloperCase):
         self.assertRegex(said, r"(?s)gate --pause.*Should the values that order.note had")
         self.follow(said, "syzygy presence gate --pause")
         self.build("v3")
-        restored = self.follow(self.follow(said, "python manage.py migrate", release="v3"), "syzygy dropped restore")
+        for region in ("eu", "eu", "us"):
+            refused = self.follow(said, "python manage.py migrate", release="v3", region=region, code=65)
+        self.manage("migrate", "--pre-deploy", "--wait", release="v3", code=65)
+        self.manage("migrate", "--pre-deploy", release="v2")
+        restored = self.follow(refused, "syzygy dropped restore")
         self.assertIn("python manage.py migrate --deployed", restored)
         self.finish(said)
 

@@ -1,5 +1,6 @@
 """Each kind of removal is taken back on a database where it is pending, on one where it has run, and on a new one."""
 
+import re
 import unittest
 
 from .developer import DeveloperCase
@@ -46,7 +47,7 @@ class TakeBackTest(DeveloperCase):
         self.manage("makemigrations", "--check")
         self.manage("check", SHOP_DATABASE=pending)
         self.assertNotIn("had been dropped", self.manage("migrate", "--pre-deploy", SHOP_DATABASE=pending, SYZYGY_TARGET=""))
-        self.follow(self.manage("migrate", "--pre-deploy"), "syzygy dropped restore")
+        self.follow(self.manage("migrate", "--pre-deploy", code=65), "syzygy dropped restore")
         script = f"from django.core.management import call_command\ncall_command('migrate')\nprint('ROWS')\n{DUMP}"
         names = (dropped, pending, new, local, new_local)
         found = {name: self.code(script, SHOP_DATABASE=name, SYZYGY_TARGET="").split("ROWS")[1:] for name in names}
@@ -72,6 +73,28 @@ class TakeBackTest(DeveloperCase):
         self.begin(rows, Tag=[], Order=[SIZE, *fields])
         self.change(Tag=[], Order=[])
         self.assertRegex(self.take_back(Tag=[], Order=fields), "'order_id': 1.*'fragile', 'count': 7.*'rank': None, 'tag_id': 1")
+
+    def test_an_unrestored_copy_outlives_its_expiry_and_a_deployment_without_it(self):
+        self.begin("Order.objects.create(note='fragile', size=3)", Order=[NOTE, SIZE])
+        self.change(Order=[])
+        self.manage("migrate")
+        self.build("earlier")
+        copies = "SELECT oid::regclass::text, obj_description(oid) FROM pg_class WHERE obj_description(oid) LIKE 'syzygy:copy%'"
+        with self.postgres.connect(self.site.database) as connection:
+            for name, description in self.site.query(copies):
+                expired = re.sub(r'"expires_at": \d+', '"expires_at": 1', description)
+                connection.execute(f"COMMENT ON TABLE {name} IS $${expired}$$")
+        self.models(Order=[NOTE])
+        self.manage("makemigrations", "--take-back", "--noinput")
+        refused = self.manage("migrate", "--pre-deploy", "--without-values", "shop_order.size", code=65)
+        self.assertNotIn("shop_order.size", refused)
+        self.assertIn("removed the expired copy", self.manage("migrate", release="earlier"))
+        self.assertIn("warning: this release takes back shop_order.note", self.manage("migrate"))
+        self.follow(refused, "python manage.py migrate")
+        self.manage("migrate", "--pre-deploy", region="us")
+        self.follow(refused, "syzygy dropped restore")
+        self.manage("migrate")
+        self.assertEqual((self.site.query("SELECT note FROM shop_order"), self.site.query(copies)), ([("fragile",)], []))
 
     def test_related_models(self):
         models = {

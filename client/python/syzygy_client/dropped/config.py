@@ -2,7 +2,7 @@
 
 import os
 import re
-from typing import Any, Mapping, NamedTuple, Tuple
+from typing import Any, Iterable, Mapping, NamedTuple, Tuple
 
 from django.conf import settings
 
@@ -30,13 +30,17 @@ def load(options: Mapping[str, Any]) -> Config:
     lists = [discard] if isinstance(discard, str) else discard
     if not isinstance(lists, (list, tuple, set)) or not all(isinstance(one, str) for one in lists):
         raise ConfigurationError(f'{DISCARD} must be a list of tables and columns, such as ["shop_order.note"], not {discard!r}')
-    flags = options.get("discard_dropped") or ()
-    names = ",".join([*lists, *([flags] if isinstance(flags, str) else flags)]).split(",")
     return Config(
         seconds=duration_of(KEEP, _given(KEEP, 0), SECONDS_MAX),
         limit=_bytes_of(LIMIT, _given(LIMIT, "1GB")) if flag is None else _bytes_of("--keep-dropped-limit", flag),
-        discard=tuple(filter(None, map(str.strip, names))),
+        discard=names_in(lists) + names_in(options.get("discard_dropped") or ()),
     )
+
+
+def names_in(given: Iterable[str]) -> Tuple[str, ...]:
+    """`given` is one string or several, each with names that commas separate."""
+    text = given if isinstance(given, str) else ",".join(given)
+    return tuple(filter(None, map(str.strip, text.split(","))))
 
 
 def _given(name: str, default: object) -> object:

@@ -26,6 +26,7 @@ from ..stages.inference import Inference, Origin
 from ..suggestion import command as manage_command
 from ..take_back.advice import TAKE_BACK
 from ..take_back.missing import missing_in
+from ..take_back.unrestored import NotRestored, taken_back
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
@@ -127,7 +128,7 @@ class Keeper:
         copies.finish(fence)
 
     def mention_restores(self, reverted: Any) -> None:
-        for name, _, is_computed in self._restorable([str(reverted)]):
+        for name, is_computed in ((copy.name, copy.is_computed) for copy in self._restorable([str(reverted)])):
             how = "--as NEW_NAME" if is_computed else "--into-existing"
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
@@ -135,21 +136,52 @@ class Keeper:
             )
 
     def mention_created(self, operations: Sequence[CreateIfMissing]) -> None:
-        """Says how to fill the tables and columns that these operations have created."""
+        """Warns about what these operations have created and no copy can fill. :meth:`require_restores` covers the rest."""
         created = [name for one in operations for name in one.created]
         kept = [one.name for one in self._restorable(sorted({name for one in operations if one.created for name in one.removed_by}))]
         for name in created:
-            copies = [copy for copy in kept if _is_copy_of(copy, name)]
-            for copy in copies:
-                self._warn(
-                    f"{printable(copy)} had been dropped, and was created again without its values. Before you deploy, restore them: "
-                    + self._restore_command(copy, "--into-existing")
-                )
-            if not copies:
+            if not any(_is_copy_of(copy, name) for copy in kept):
                 self._warn(
                     f"{name} had been dropped, and was created again without its values. No copy was found. {_WITHOUT_COPY} "
                     "If it had values, restore them from a backup before you deploy"
                 )
+
+    def require_restores(self, is_pre_deploy: bool) -> None:
+        """Raises :class:`NotRestored` before a deployment whose taken-back values are still in their copies. At other times, it warns."""
+        names = self._awaited_restores()
+        if not names:
+            return
+        waivers = (f"--without-values={printable(name)}" for name in names)
+        text = "\n".join(
+            [
+                f"this release takes back {problems.listed(names)}, whose values were dropped and are not restored",
+                "detail: The application would read empty values. Their copies do not expire until they are restored.",
+                *(
+                    f"hint: Restore the values, and then rerun this command: {self._restore_command(name, '--into-existing')}"
+                    for name in names
+                ),
+                f"hint: To deploy without the values, run this in one region: {manage_command(self._options, 'migrate', '--pre-deploy', *waivers)}",
+            ]
+        )
+        if is_pre_deploy and not self._options.get("migration_name"):  # a revert deploys another release
+            raise NotRestored(text)
+        self._warn(text)
+
+    def _awaited_restores(self) -> List[str]:
+        """The names that are neither restored nor waived. With ``--wait``, it only reads."""
+        if not (self._is_supported and self._store.exists()):
+            return []
+        with self._store.transaction(writes=False):
+            unrestored = self._store.restorable()
+        given = config.names_in(self._options.get("without_values") or ())
+        copies = [copy for copy in taken_back(self._connection, unrestored) if not copy.is_waived]
+        for copy in copies:
+            if self._is_used and (copy.name in given or not copy.is_awaited):
+                with self._store.transaction():
+                    self._store.await_restore(copy, waives=copy.name in given)
+            if copy.name in given:
+                self._say(f"continuing without the values of {printable(copy.name)}; their copy stays until it is restored or purged")
+        return list(dict.fromkeys(copy.name for copy in copies if copy.name not in given))
 
     def hints_for_lacking(self, loader: Any, step: str) -> str:
         """The lines to append to the refusal of the loader's release, which lacks this applied migration and perhaps others."""
@@ -172,7 +204,7 @@ class Keeper:
         with suppress(DatabaseError, InterfaceError):
             if names and self._has_store() and not self._options.get("fake"):
                 with self._store.transaction():
-                    return sorted((one for name in names for one in self._store.restorable(name)), key=lambda one: one.is_column)
+                    return list({copy.name: copy for copy in self._store.restorable() if copy.migration in names}.values())
         return []
 
     def _restore_command(self, name: str, *flags: str) -> str:

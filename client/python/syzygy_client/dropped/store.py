@@ -3,7 +3,7 @@
 import json
 import re
 from contextlib import contextmanager, suppress
-from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence, Set
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 from django.db import DatabaseError, transaction
 
@@ -40,8 +40,13 @@ class Taken(NamedTuple):
 
 class Restorable(NamedTuple):
     name: str  # as ``syzygy dropped restore`` takes it
-    is_column: bool
+    table: Tuple[str, str]  # its schema and name
+    column: str  # empty for a whole table
+    migration: str
+    copy: int  # the OID
     is_computed: bool  # by a conversion that is more than a cast
+    is_awaited: bool  # see Store.await_restore()
+    is_waived: bool
 
 
 class Store:
@@ -54,14 +59,14 @@ class Store:
         self._in_use = _IN_USE.format(application=_literal(application))
 
     @contextmanager
-    def transaction(self, fence: Optional[Fence] = None) -> Iterator[None]:
+    def transaction(self, fence: Optional[Fence] = None, writes: bool = True) -> Iterator[None]:
         """Every method needs one, except those for the step's own transaction."""
         db = self.db
         db.connection.ensure_connection()
         callers = dict(map(tuple, db.raw(_SETTINGS, fetch=True))) if db.in_transaction() else {}
         with fence() if fence else transaction.atomic(using=db.connection.alias):
             if not fence and not callers:
-                db.raw(f"set transaction isolation level read committed, read write; select {db.idle_limit()}")
+                db.raw(f"set transaction isolation level read committed, read {'write' if writes else 'only'}; select {db.idle_limit()}")
             db.raw(f"set local lock_timeout = {round(self._patience * 1000)}; {_statement('copy settings')}")
             yield
         for name, value in db.raw(_SETTINGS, fetch=True) if callers else ():  # a savepoint does not end local settings
@@ -107,18 +112,21 @@ class Store:
     def remaining(self, taken: Sequence[Taken]) -> List[Taken]:
         return [one for one in taken if self._value(f"select to_regclass({_literal(one.name)}) is not null")]
 
-    def restorable(self, migration: str) -> List[Restorable]:
-        """What the migration has destroyed when it was applied, unless it has moved to another column. Tables come first."""
-        about = json.dumps({**self._own, "migration": migration, "direction": "up"})
-        rows = self.db.raw(f"select description::text from {_statement('copies')} kept where description @> {_literal(about)}", fetch=True)
-        found: Set[Restorable] = set()
-        for description in (json.loads(text) for (text,) in rows):
-            table = description["table"] if description["schema"] == "public" else f"{description['schema']}.{description['table']}"
-            names = [f"{table}.{column['name']}" for column in description["columns"] if column["is_lost"]]
-            is_computed = description["loss"] == "convert" and "casts" not in description
-            if not description.get("moves") and not description.get("restored"):
-                found.update(Restorable(name, bool(names), is_computed) for name in names or [table])
-        return sorted(found, key=lambda one: (one.is_column, one.name))
+    def restorable(self) -> List[Restorable]:
+        """What applied migrations have destroyed, unless it is restored or has moved to another column. Tables come first."""
+        about = json.dumps({**self._own, "direction": "up"})
+        rows = self.db.raw(
+            f"select oid::bigint, description::text from {_statement('copies')} kept "
+            f"where description @> {_literal(about)} and not {_statement('original is intact')}",
+            fetch=True,
+        )
+        found = (restorable for oid, text in rows for restorable in _restorable_from(oid, json.loads(text)))
+        return sorted(found, key=lambda restorable: (bool(restorable.column), restorable.name))
+
+    def await_restore(self, restorable: Restorable, waives: bool) -> None:
+        """Keeps its copy from expiring until it is restored. `waives`: also records that releases may be deployed without the values."""
+        request = {"copy": restorable.copy, "waived": [restorable.name] if waives else []}
+        self.db.raw(f"{_request(request)}; {_do(_statement('await restore'))}")
 
     def has_expired(self) -> bool:
         self.db.raw(_request(self._own))
@@ -171,6 +179,24 @@ class Store:
     def _call(self, block: str, request: object) -> Any:
         self.db.raw(f"{_request(request)}; {_do(_statement(block))}")
         return json.loads(self._value("select current_setting('syzygy.result')"))
+
+
+def _restorable_from(oid: int, description: Dict[str, Any]) -> Iterator[Restorable]:
+    if description.get("moves") or description.get("restored"):
+        return
+    schema, table, awaited = description["schema"], description["table"], description.get("awaited", {})
+    for column in [column["name"] for column in description["columns"] if column["is_lost"]] or [""]:
+        name = ".".join(filter(None, ("" if schema == "public" else schema, table, column)))
+        yield Restorable(
+            name=name,
+            table=(schema, table),
+            column=column,
+            migration=description["migration"],
+            copy=oid,
+            is_computed=description["loss"] == "convert" and "casts" not in description,
+            is_awaited=bool(awaited),
+            is_waived=name in awaited.get("waived", ()),
+        )
 
 
 def _statement(name: str, argument: object = None) -> str:

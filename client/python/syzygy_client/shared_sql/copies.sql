@@ -41,11 +41,31 @@ begin
   end loop;
 end
 
+--- await restore
+-- A block for a copy that a release has taken back. The request is {"copy", "waived"}: its OID, and the names that may be deployed without
+-- their values. The expiry moves into "awaited", where it applies again after a restore. The year 9999 also stops earlier versions.
+declare
+  request jsonb := current_setting('syzygy.request');
+  copy regclass := (request ->> 'copy')::oid;
+  before jsonb;
+begin
+  if request -> 'waived' = '[]' and not exists (select from pg_class where oid = copy and pg_has_role(relowner, 'usage')) then
+    return;  -- this role cannot remove the copy either
+  end if;
+  execute format('lock table %s in share update exclusive mode', copy);
+  select description into strict before from {copies} kept where oid = copy;
+  execute format('comment on table %s is %L', copy, 'syzygy:copy 1 ' || (before || jsonb_build_object(
+    'expires_at', extract(epoch from timestamptz '9999-12-31 00:00 UTC')::bigint,
+    'awaited', jsonb_build_object('expires_at', coalesce(before -> 'awaited' -> 'expires_at', before -> 'expires_at'),
+      'waived', coalesce(before -> 'awaited' -> 'waived', '[]') || (request -> 'waived'))))::text);
+end
+
 --- expired copies
 -- A subquery for the application in syzygy.request. It is empty while one of its copies is being restored.
 (select oid from {copies} kept
  where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
-   and to_timestamp((description ->> 'expires_at')::float8) <= now()
+   and to_timestamp(coalesce(case when description ? 'restored' then description -> 'awaited' ->> 'expires_at' end,
+     description ->> 'expires_at')::float8) <= now()
    and not exists (select from {copies} other where other.description -> 'application' = kept.description -> 'application'
      and other.description ? 'restore'))
 

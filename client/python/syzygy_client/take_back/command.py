@@ -115,7 +115,7 @@ class TakeBack:
             self._output.write("\n".join([f"Took back the removal of {', '.join(one.name for one in chosen)}:", *self._report]))
             self._output.write(
                 "Commit these files, and release them as usual, beginning with: python manage.py migrate --pre-deploy\n"
-                f"If the drop has run, that command prints how to restore the values before you deploy.{resuming()}"
+                f"If the drop has run, that command fails until you restore the values, and prints how.{resuming()}"
             )
         for text in plan.warnings():
             self._command.stderr.write(f"warning: {text}")

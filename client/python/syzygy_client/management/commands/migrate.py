@@ -115,6 +115,12 @@ class Command(_Base):
             metavar="NAME",
             help="Keep no copy of this table or TABLE.COLUMN, as the database names it. Repeat it, or separate names with commas.",
         )
+        parser.add_argument(
+            "--without-values",
+            action="append",
+            metavar="NAME",
+            help="Deploy although this taken-back table or TABLE.COLUMN is not restored. It then holds for every region, and the copy stays.",
+        )
         parser.set_defaults(**{name: regions.Default(parser.get_default(name)) for name in ("quorum", "quorum_timeout")})
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -158,6 +164,8 @@ class Command(_Base):
             _Waiter(self, options, rounds).wait()
         else:
             self._migrate_target(options, rounds)
+        if not (nested or looks_only or in_test):
+            keeper.require_restores(is_pre_deploy(options))
         if is_pre_deploy(options):
             keeper.warn_about_pending()
         keeper.remove_expired()
