@@ -32,6 +32,7 @@ import drop_row
 import history_row
 import key_row
 import load_rows
+import loop_row
 import move_row
 import new_database_row
 import round_rows
@@ -69,6 +70,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "table move": lambda: table_move_row.table_move(bench),
         "key": lambda: key_row.key(bench),
         "drop": lambda: drop_row.drop(bench),
+        "django loop": lambda: loop_row.django_loop(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
         "drift": lambda: schema_row.drift(bench),

@@ -9,6 +9,7 @@ from contextlib import ExitStack
 
 from ..django.forked import ForkedProcess
 from ..django.shop import FILL, INITIAL, SETTINGS, STEPS, Shop
+from ..django.test_for_each_row import ALL_ONCE, MARK, MIGRATION, ROWS
 from ..support import tools
 from ..support.daemon import Daemon, post_json
 from ..support.processes import SLOWNESS, free_port, wait_until
@@ -102,6 +103,18 @@ class Rounds:
         self.ended(shop, shop.together("shop", "0001"))
         self.ended(shop, shop.together())
         self.assertEqual((shop.recorded(), shop.fills()), (list(STEPS), 2))
+
+    def test_a_loop_resumes_once_its_interruption_is_resolved(self):
+        shop = self.shop({"0001_initial": INITIAL})
+        self.alone(shop)
+        shop.query("INSERT INTO shop_order (note) VALUES " + ", ".join(["('')"] * ROWS))
+        shop.write(
+            "shop/migrations/0002_loop.py", MIGRATION.format(operations=MARK, atomic=False, after="0001_initial", stage="post_deploy")
+        )
+        self.alone(shop, code=-signal.SIGKILL, AT_ROW_70="kill()")
+        self.follow(shop, self.alone(shop, code=84), "failed")
+        self.assertIn("resuming after", self.alone(shop))
+        self.assertEqual(dict(shop.query("SELECT note, count(*) FROM shop_order GROUP BY note")), ALL_ONCE)
 
     def test_runs_without_a_quorum_take_turns(self):
         shop = self.shop(HELD)

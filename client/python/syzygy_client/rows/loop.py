@@ -1,6 +1,8 @@
 """Calls a function for each row of a table, in the order of its primary key, and in short transactions that lock their rows.
 
 The keys are read a window at a time, without locks. So memory is constant, and no row stays locked during the search for the next match.
+
+On PostgreSQL, only the end of a window waits for the disk and the replicas. A crash loses a batch together with its cursor, so it runs again.
 """
 
 import time
@@ -15,7 +17,7 @@ from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from .cursor import Cursor, Place
 from .report import Reporter
 
-BATCH_SECONDS = 0.015  # after which a batch starts no further row; a writer waits for that, the read and the commit
+BATCH_SECONDS = 0.02  # after which a batch starts no further row; a writer waits for that, the read and the commit
 BATCH_ROWS_MAX = 250  # limits the time of the read
 WINDOW_ROWS = 2000
 
@@ -34,7 +36,7 @@ class Loop:
         self._rows = QuerySet(model, using=connection.alias).order_by("pk")  # a manager may hide rows
         self._keys = self._rows.values_list("pk", flat=True)
         self._matching = self._keys.filter(where or Q()).order_by().distinct()  # with an order, distinct() truncates a composite key
-        self._limits_waits = connection.vendor == "postgresql" and not connection.in_atomic_block
+        self._tunes_transactions = connection.vendor == "postgresql" and not connection.in_atomic_block
         self._size = 1
 
     def run(self) -> None:
@@ -58,9 +60,8 @@ class Loop:
             place, count = commit_batch(self._connection, partial(self._batch, place, candidates), self._give_way)
             del candidates[:count]
             self._reporter.advanced(place.passed)
-        if place != end:
-            commit_batch(self._connection, partial(self._cursor.move, place, end))
-            self._reporter.advanced(end.passed)
+        commit_batch(self._connection, partial(self._cursor.move, place, end))  # also if it is there: this commit makes the window durable
+        self._reporter.advanced(end.passed)
         return end
 
     def _batch(self, place: Place, candidates: List[_Candidate]) -> Tuple[Place, int]:
@@ -81,9 +82,9 @@ class Loop:
         return reached, count
 
     def _begin(self, place: Place) -> None:
-        if self._limits_waits:
+        if self._tunes_transactions:
             with self._connection.cursor() as cursor:
-                cursor.execute(LIMIT_ROW_WAIT)
+                cursor.execute(f"{LIMIT_ROW_WAIT}; SET LOCAL synchronous_commit = off")
         elif not self._connection.features.has_select_for_update:
             self._cursor.move(place, place)  # SQLite locks the database at the first write, which must precede the read
 
