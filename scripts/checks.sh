@@ -33,6 +33,7 @@ pgbouncer     | both       | renames and type changes behind a PgBouncer that ke
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
 drops         | newest     | generated releases that copy and drop, against a ledger of writes (SYZYGY_DROP_RELEASES, 1000)
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
+fills         | both       | each kind of fill beside writers that hold row locks, against a ledger (SYZYGY_FILL_ROWS, 20000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
@@ -244,6 +245,11 @@ check_drops() {
 check_backfill() {
   prepare_programs
   in_venv -m tests.e2e.backfill_oracle --cases "${SYZYGY_BACKFILL_CASES:-$(size 2000 30)}" --seed "$SYZYGY_SEED"
+}
+
+check_fills() {
+  prepare_programs
+  in_venv -m tests.e2e.fill_oracle --rows "${SYZYGY_FILL_ROWS:-$(size 20000 2000)}" --seed "$SYZYGY_SEED" ${sample:+--tables integer}
 }
 
 check_restore() {
