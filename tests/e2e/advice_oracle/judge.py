@@ -29,10 +29,10 @@ _NAMES = {
     "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)|a write of \S+ is rejected"),
 }
 _LOST_WRITE = "a write is lost"
-_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|discarded|overwrites|converts)\b")
+_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|miss later changes|discarded|overwrites|converts)\b")
 # The values in the end also differ, with no write lost, if a statement that changes them runs before instead of after a write.
 _CHANGED_VALUES = re.compile(r"(updates|inserts|deletes) rows .* may depend on|keep the old default")
-_LATE_UPDATE = re.compile(r"(?s)(updates|deletes) rows .* may depend on.*stage (\d+=)?post_deploy\n?(?! --)")
+_LATE_UPDATE = re.compile(r"(?s)(updates|deletes) rows .* may depend on.*stage (\d+=)?(post_deploy|both)\n?(?! --)")
 
 
 def _declares(waiver: str, harm: Violation) -> bool:

@@ -130,6 +130,10 @@ ALTER TABLE "users" ALTER COLUMN "score" SET NOT NULL;
     "flyway/every-row": "UPDATE users SET score = 0;\n",
     "flyway/other-unit": "ALTER TABLE users ALTER COLUMN score TYPE bigint USING score * 100::bigint;\n",
     "rails/renamed-key": 'ALTER TABLE "posts" RENAME COLUMN "title" TO "headline";\n',
+    "rails/counter-cache": """ALTER TABLE "users" ADD "posts_count" integer DEFAULT 0 NOT NULL;
+UPDATE users SET posts_count = (SELECT count(*) FROM posts WHERE posts.user_id = users.id);
+""",
+    "rails/retired-value": 'UPDATE "users" SET "score" = 2 WHERE "users"."score" = 1;\n',
 }
 
 
