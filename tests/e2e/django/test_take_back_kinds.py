@@ -96,6 +96,37 @@ class TakeBackTest(DeveloperCase):
         self.manage("migrate")
         self.assertEqual((self.site.query("SELECT note FROM shop_order"), self.site.query(copies)), ([("fragile",)], []))
 
+    def prepare_take_back(self):
+        self.begin(ONE_NOTE, Order=[NOTE])
+        self.change(Order=[])
+        self.manage("migrate")
+        self.models(Order=[NOTE])
+        self.manage("makemigrations", "--take-back", "--noinput")
+
+    def test_a_release_that_an_earlier_client_deployed_without_values_can_restart(self):
+        self.prepare_take_back()
+        self.manage("migrate", SHOP_APPS="")  # like 0.5.0, Django's own command leaves the copy as it is
+        for _ in range(2):
+            self.assertIn("warning: this release takes back", self.manage("migrate", "--pre-deploy", "--wait"))
+            self.manage("migrate", "--pre-deploy", code=65)
+
+    def test_no_instance_starts_after_a_pipeline_was_killed_before_its_refusal(self):
+        self.prepare_take_back()
+        kill = "post_migrate.connect(lambda **_: os._exit(9), weak=False); call_command('migrate')"
+        imports = "import os; from django.core.management import call_command; from django.db.models.signals import post_migrate"
+        self.code(f"exec({f'{imports}; {kill}'!r}, {{}})", code=9)
+        for stage in ([], ["--pre-deploy"]):
+            refused = self.manage("migrate", *stage, "--wait", code=65)
+        self.follow(refused, "syzygy dropped restore")
+        self.manage("migrate", "--pre-deploy", "--wait")
+
+    def test_the_copy_stops_expiring_although_a_later_migration_fails(self):
+        self.prepare_take_back()
+        self.site.step("0009_fail", 'migrations.RunSQL("SELECT 1 / 0")', max(self.files())[:-3], more='stage = "pre_deploy"')
+        self.code("from django.core.management import call_command\ntry: call_command('migrate')\nexcept Exception: pass")
+        self.assertNotIn("0009_fail", self.site.recorded())
+        self.assertIn("9999-", self.follow("run: syzygy dropped --database URL", "syzygy dropped"))
+
     def test_related_models(self):
         models = {
             "Tag": [],

@@ -26,7 +26,7 @@ from ..stages.inference import Inference, Origin
 from ..suggestion import command as manage_command
 from ..take_back.advice import TAKE_BACK
 from ..take_back.missing import missing_in
-from ..take_back.unrestored import NotRestored, taken_back
+from ..take_back.unrestored import NotRestored, TakenBack, taken_back
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
@@ -128,8 +128,8 @@ class Keeper:
         copies.finish(fence)
 
     def mention_restores(self, reverted: Any) -> None:
-        for name, is_computed in ((copy.name, copy.is_computed) for copy in self._restorable([str(reverted)])):
-            how = "--as NEW_NAME" if is_computed else "--into-existing"
+        for copy in self._restorable([str(reverted)]):
+            name, how = copy.name, "--as NEW_NAME" if copy.is_computed else "--into-existing"
             self._say(
                 f"reverting {reverted} has not brought back the values of {printable(name)}. To restore them from their copy, run: "
                 + self._restore_command(name, how)
@@ -146,16 +146,31 @@ class Keeper:
                     "If it had values, restore them from a backup before you deploy"
                 )
 
+    def note_take_back(self, migration: Any) -> None:
+        """Before the migration runs, so that ``--wait`` never finds it applied without the note."""
+        creations = (operation for operation in migration.operations if isinstance(operation, CreateIfMissing))
+        removals = {name for operation in creations for name in operation.removed_by}
+        if removals and self._has_store():
+            with self._store.transaction():
+                for oid in {copy.copy for copy in self._store.restorable() if copy.migration in removals}:
+                    self._store.note_take_back(oid, str(migration))
+
+    def hold_unrestored(self) -> None:
+        """After a failed run: keeps the copies of what it has taken back from expiring before the retry. It never fails."""
+        with suppress(DatabaseError, InterfaceError):
+            self._awaited_restores()
+
     def require_restores(self, is_pre_deploy: bool) -> None:
         """Raises :class:`NotRestored` before a deployment whose taken-back values are still in their copies. At other times, it warns."""
-        names = self._awaited_restores()
+        awaited = self._awaited_restores()
+        names = list(dict.fromkeys(taken.copy.name for taken in awaited))
         if not names:
             return
         waivers = (f"--without-values={printable(name)}" for name in names)
         text = "\n".join(
             [
                 f"this release takes back {problems.listed(names)}, whose values were dropped and are not restored",
-                "detail: The application would read empty values. Their copies do not expire until they are restored.",
+                "detail: Until they are restored, the application reads empty values.",
                 *(
                     f"hint: Restore the values, and then rerun this command: {self._restore_command(name, '--into-existing')}"
                     for name in names
@@ -163,25 +178,27 @@ class Keeper:
                 f"hint: To deploy without the values, run this in one region: {manage_command(self._options, 'migrate', '--pre-deploy', *waivers)}",
             ]
         )
-        if is_pre_deploy and not self._options.get("migration_name"):  # a revert deploys another release
+        # An instance runs --wait at every restart, so that must pass for a release that may be in production.
+        refuses = not all(taken.may_be_deployed for taken in awaited) if self._options.get("wait") else is_pre_deploy
+        if refuses and not self._options.get("migration_name"):  # a revert deploys another release
             raise NotRestored(text)
         self._warn(text)
 
-    def _awaited_restores(self) -> List[str]:
-        """The names that are neither restored nor waived. With ``--wait``, it only reads."""
+    def _awaited_restores(self) -> List[TakenBack]:
+        """What is neither restored nor waived. Except with ``--wait``, it records the waivers, and keeps the copies from expiring."""
         if not (self._is_supported and self._store.exists()):
             return []
         with self._store.transaction(writes=False):
             unrestored = self._store.restorable()
         given = config.names_in(self._options.get("without_values") or ())
-        copies = [copy for copy in taken_back(self._connection, unrestored) if not copy.is_waived]
-        for copy in copies:
+        awaited = [taken for taken in taken_back(self._connection, unrestored) if not taken.copy.is_waived]
+        for copy, _ in awaited:
             if self._is_used and (copy.name in given or not copy.is_awaited):
                 with self._store.transaction():
                     self._store.await_restore(copy, waives=copy.name in given)
             if copy.name in given:
                 self._say(f"continuing without the values of {printable(copy.name)}; their copy stays until it is restored or purged")
-        return list(dict.fromkeys(copy.name for copy in copies if copy.name not in given))
+        return [taken for taken in awaited if taken.copy.name not in given]
 
     def hints_for_lacking(self, loader: Any, step: str) -> str:
         """The lines to append to the refusal of the loader's release, which lacks this applied migration and perhaps others."""

@@ -23,6 +23,21 @@ _SQL = {name: sql for file in _FILES for name, sql in read_statements(f"shared_s
 # A step's transaction shares this lock, and a removal needs it exclusively. That protects the step's copies where there is no fence.
 _IN_USE = "pg_catalog.hashtextextended('syzygy copies in use ' || {application}, 0)"
 _SETTINGS = "select name, pg_catalog.current_setting(name) from pg_catalog.pg_settings where context in ('user', 'superuser')"
+# The request is {"copy", "migration"}. Only the copy's owner can change its description.
+_NOTE_TAKE_BACK = """
+declare
+  request jsonb := current_setting('syzygy.request');
+  copy regclass := (request ->> 'copy')::oid;
+  before jsonb;
+begin
+  if exists (select from pg_class where oid = copy and pg_has_role(relowner, 'usage')) then
+    execute format('lock table %s in share update exclusive mode', copy);
+    select description into strict before from {copies} kept where oid = copy;
+    execute format('comment on table %s is %L', copy, 'syzygy:copy 1 ' ||
+      jsonb_set(before, array['take_backs'], coalesce(before -> 'take_backs', '[]') || (request -> 'migration'))::text);
+  end if;
+end
+"""
 
 
 class CopyPlan(NamedTuple):
@@ -47,6 +62,7 @@ class Restorable(NamedTuple):
     is_computed: bool  # by a conversion that is more than a cast
     is_awaited: bool  # see Store.await_restore()
     is_waived: bool
+    take_backs: Tuple[str, ...]  # see Store.note_take_back()
 
 
 class Store:
@@ -128,6 +144,11 @@ class Store:
         request = {"copy": restorable.copy, "waived": [restorable.name] if waives else []}
         self.db.raw(f"{_request(request)}; {_do(_statement('await restore'))}")
 
+    def note_take_back(self, copy: int, migration: str) -> None:
+        """Records that the migration is applied by a client that refuses to deploy it without its values, which 0.5.0 did not."""
+        block = _NOTE_TAKE_BACK.format(copies=_statement("copies"))
+        self.db.raw(f"{_request({'copy': copy, 'migration': migration})}; {_do(block)}")
+
     def has_expired(self) -> bool:
         self.db.raw(_request(self._own))
         return bool(self._value(f"select exists {_statement('expired copies')}"))
@@ -196,6 +217,7 @@ def _restorable_from(oid: int, description: Dict[str, Any]) -> Iterator[Restorab
             is_computed=description["loss"] == "convert" and "casts" not in description,
             is_awaited=bool(awaited),
             is_waived=name in awaited.get("waived", ()),
+            take_backs=tuple(description.get("take_backs", ())),
         )
 
 

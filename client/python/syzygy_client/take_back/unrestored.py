@@ -3,7 +3,7 @@
 It reads only the migration files and the database, so that every region and every retry gets the same answer.
 """
 
-from typing import Any, Iterator, List, Optional, Set, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from django.db.migrations.loader import MigrationLoader
 
@@ -19,20 +19,30 @@ class NotRestored(SyzygyError):
     code = EXIT_PLAN
 
 
-def taken_back(connection: Any, unrestored: List[Restorable]) -> List[Restorable]:
+class TakenBack(NamedTuple):
+    copy: Restorable
+    may_be_deployed: bool  # an earlier client has applied its migration, and has only warned
+
+
+def taken_back(connection: Any, unrestored: List[Restorable]) -> List[TakenBack]:
     """Those that an applied migration of this release has brought back, in the same order."""
     if not unrestored:
         return []
     loader = MigrationLoader(connection, ignore_no_migrations=True)
-    found: Set[Restorable] = set()
+    found: Dict[Restorable, Any] = {}  # with its migration
     for key in loader.graph.nodes.keys() & loader.applied_migrations.keys():
-        for operation in loader.graph.nodes[key].operations:
+        migration = loader.graph.nodes[key]
+        for operation in migration.operations:
             removed_by = operation.removed_by if isinstance(operation, CreateIfMissing) else ()
             copies = [copy for copy in unrestored if copy.migration in removed_by]
             for table, column in _objects(loader.project_state(key), key[0], operation) if copies else ():
                 resolved = _resolved(connection, table)
-                found.update(copy for copy in copies if copy.table == resolved and column in ("", copy.column))
-    return [copy for copy in unrestored if copy in found]
+                found.update((copy, migration) for copy in copies if copy.table == resolved and column in ("", copy.column))
+    return [TakenBack(copy, not _is_noted(copy, found[copy])) for copy in unrestored if copy in found]
+
+
+def _is_noted(copy: Restorable, migration: Any) -> bool:
+    return any(name in copy.take_backs for name in (str(migration), *map(".".join, migration.replaces)))
 
 
 def _objects(state: Any, app: str, operation: CreateIfMissing) -> Iterator[Tuple[str, str]]:

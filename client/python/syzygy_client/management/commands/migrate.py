@@ -62,6 +62,7 @@ def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
 
 class Command(_Base):
     _creations: Sequence[CreateIfMissing] = ()  # of the migrations that this run has applied
+    _keeper: Optional[Keeper] = None
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
@@ -152,7 +153,7 @@ class Command(_Base):
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         looks_only = any(options.get(name) for name in LOOKS_ONLY)
-        keeper = Keeper(self, options, rounds, is_used=not (nested or looks_only or in_test or options.get("wait")))
+        keeper = self._keeper = Keeper(self, options, rounds, is_used=not (nested or looks_only or in_test or options.get("wait")))
         if rounds is None or nested or looks_only or (in_test and not options.get("wait")):
             is_swapped = STAGED and is_pre_deploy(options)  # django-syzygy then installs an executor of its own
             module, name = (staged_migrate, "PreDeployMigrationExecutor") if is_swapped else (django_migrate, "MigrationExecutor")
@@ -192,6 +193,10 @@ class Command(_Base):
         with preserving_defaults(connections[options["database"]]) if stage_config.enabled() else nullcontext():
             try:
                 return super().execute(*args, **options)
+            except Exception:
+                if self._creations and self._keeper:
+                    self._keeper.hold_unrestored()
+                raise
             finally:  # also if a later migration fails, because a rerun would not create them again
                 creations, self._creations = self._creations, ()
                 if any(one.created for one in creations):
@@ -199,6 +204,8 @@ class Command(_Base):
 
     def migration_progress_callback(self, action: str, migration: Any = None, fake: bool = False) -> None:
         super().migration_progress_callback(action, migration, fake)
+        if action == "apply_start" and not fake and self._keeper:
+            self._keeper.note_take_back(migration)
         if action == "apply_success" and not fake:
             self._creations = [*self._creations, *(one for one in migration.operations if isinstance(one, CreateIfMissing))]
 
