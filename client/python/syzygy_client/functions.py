@@ -11,6 +11,13 @@ def name_of(function: Any) -> str:
     return getattr(unwrapped(function), "__name__", "?")
 
 
+def expects_editor(function: Any) -> bool:
+    """Whether it was evidently written for RunPython."""
+    with suppress(ValueError):  # built in
+        return list(inspect.signature(function).parameters)[1:2] in (["schema_editor"], ["_schema_editor"])
+    return False
+
+
 def unwrapped(function: Any) -> Any:
     """The underlying function of a partial(), a decorated function or a callable object."""
     while isinstance(function, functools.partial):

@@ -10,11 +10,12 @@ from django.db.models import Q
 
 from .database_defaults import drop_default, set_default
 from .errors import SyzygyError
-from .functions import name_of
+from .functions import expects_editor, name_of
 from .rows.cursor import Cursor, StoredCursor, follow_history, running_migration
 from .rows.form import require_form
 from .rows.loop import Loop
 from .rows.report import Reporter
+from .rows.routing import routed_to
 from .stages import Stage
 from .take_back.missing import create_missing
 from .take_back.postponed import postponed, set_postponed
@@ -38,6 +39,12 @@ class ForEachRow(RunPython):
             raise ValueError('ForEachRow needs the name of a model, such as "Order" or "shop.Order"')
         if not callable(code) or not (reverse_code is None or callable(reverse_code)):
             raise ValueError("code and reverse_code of ForEachRow must be functions that take (apps, row); pass a condition as where=Q(…)")
+        for function in (code, reverse_code):
+            if function not in (None, RunPython.noop) and expects_editor(function):
+                raise ValueError(
+                    f"ForEachRow calls {name_of(function)}() once for each row, so it must take (apps, row) and change only that row; "
+                    "to do nothing, pass migrations.RunPython.noop"
+                )
         if where is not None and not isinstance(where, Q):
             raise ValueError("where of ForEachRow must be a Q object, such as Q(total__isnull=True)")
         super().__init__(code, reverse_code, atomic=False)
@@ -72,7 +79,8 @@ class ForEachRow(RunPython):
         model = state.apps.get_model(self.model_label(app_label))
         if code is not RunPython.noop and router.allow_migrate_model(connection.alias, model):
             cursor = StoredCursor(connection, migration, self, backward) if migration else Cursor()
-            Loop(connection, model, partial(code, state.apps), where, cursor, Reporter(connection, model, migration)).run()
+            with routed_to(connection.alias, model):
+                Loop(connection, model, partial(code, state.apps), where, cursor, Reporter(connection, model, migration)).run()
 
 
 class IgnoreMigration(Operation):

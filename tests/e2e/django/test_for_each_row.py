@@ -191,6 +191,15 @@ class ResumingTest(LoopCase):
         self.manage("migrate")
         self.assertEqual(self.notes(), ALL_ONCE)
 
+    def test_a_loop_does_not_inherit_the_cursor_of_a_removed_one(self):
+        self.write(f'ForEachRow("Order", mark, where=Q(pk__lte=10)), {MARK}')
+        self.interrupt()
+        self.write(MARK)
+        self.assertIn("RunPython.noop", self.manage("migrate", code=65))
+        self.write(f'ForEachRow("Order", migrations.RunPython.noop), {MARK}')
+        self.manage("migrate")
+        self.assertEqual(self.notes(), {"!!": 10, "!": ROWS - 10})
+
     def test_a_squashed_migration_does_not_repeat_a_begun_loop(self):
         self.interrupt()
         squashed = MIGRATION.format(operations=MARK, atomic=True, after="0001_initial", stage="post_deploy")
@@ -260,6 +269,18 @@ class ModelsTest(LoopCase):
         self.shop.write("settings.py", f"{STAGES}{router}DATABASE_ROUTERS = [Router()]\n")
         self.manage("migrate")
         self.assertEqual(self.notes(), {"": ROWS})
+
+    def test_a_router_does_not_send_the_row_to_another_connection(self):
+        router = "class Router:\n    def db_for_write(self, model, **hints): return 'default'\n"
+        self.shop.write("settings.py", f"{STAGES}{router}DATABASE_ROUTERS = [Router()]\n")
+        self.manage("migrate", "--database", "other", SHOP_OTHER=self.shop.database, SYZYGY_TARGET="", PGOPTIONS="-c lock_timeout=2s")
+        self.assertEqual(self.notes(), ALL_ONCE)
+
+    def test_a_function_for_run_python_does_not_run_once_per_row(self):
+        self.execute("DELETE FROM shop_order WHERE id > 2")
+        self.write('ForEachRow("Order", mark_all)')
+        self.assertIn("must take (apps, row)", self.manage("migrate", code=1))
+        self.assertEqual(self.notes(), {"": 2})
 
 
 class LintTest(LoopCase):

@@ -50,12 +50,15 @@ class StoredCursor(Cursor):
         self._history = MigrationRecorder(connection).migration_qs
         model = operation.model_label(migration.app_label)
         of_model = [loop for loop in loops_in(migration.operations) if loop.model_label(migration.app_label) == model]
-        self._key = (migration.app_label, migration.name, f"{'down' if backward else 'up'} {model} {of_model.index(operation) + 1}")
+        self._model, self._prefix = model, f"{'down' if backward else 'up'} {model} "
+        self._loop_names = [f"{self._prefix}{index + 1} of {len(of_model)}" for index in range(len(of_model))]
+        self._key = (migration.app_label, migration.name, self._loop_names[of_model.index(operation)])
 
     def open(self, start: Place) -> Place:
         if not _has_table(self._connection):
             _query(self._connection, f"CREATE TABLE IF NOT EXISTS {TABLE} ({_COLUMNS})")
         self._refuse_begun_part()
+        self._refuse_renumbered()
         circumstances = self._circumstances()
         stored = _query(self._connection, f"SELECT begun_with, last_key, reached_key, passed FROM {TABLE} {_OF_LOOP}", self._key)
         for begun_with, *fields in stored:
@@ -97,6 +100,16 @@ class StoredCursor(Cursor):
                     f"{self._migration} replaces {app}.{name}, which has changed only some of its rows in this database\n"
                     "hint: Finish that migration with a release that does not have the squashed one."
                 )
+
+    def _refuse_renumbered(self) -> None:
+        """The loops over one model are told apart by position. If a finished one were deleted, the next would count as finished."""
+        begun = _query(self._connection, f"SELECT operation FROM {TABLE} {_OF_MIGRATION} AND passed > 0", self._key[:2])
+        if any(name.startswith(self._prefix) and name not in self._loop_names for (name,) in begun):
+            raise LoopRefused(
+                f"{self._migration} was interrupted, and a loop over {self._model} has been added or removed since then\n"
+                "hint: Put its operations back as they were. To skip a loop, replace its function with migrations.RunPython.noop; "
+                "add a new loop in another migration."
+            )
 
     def _outdated(self, place: Place) -> LoopRefused:
         where = _OF_LOOP % tuple(f"'{part}'" for part in self._key)
