@@ -8,6 +8,7 @@ import ast
 import enum
 import inspect
 import linecache
+import sys
 import sysconfig
 from typing import AbstractSet, Any, Dict, Iterable, List, NamedTuple, Optional, Sequence, Set, Union
 
@@ -65,6 +66,7 @@ class _Reader(ast.NodeVisitor):
         self._around = variables_around(function)
         self._variables: Dict[str, Origin] = {}
         self._nested: Dict[str, _Definition] = {}
+        self._created: Dict[str, str] = {}  # the variable of a row, by that of its flag from get_or_create()
         self._result = Origin.UNKNOWN
 
     def read(self, definition: _Definition, arguments: Sequence[Origin], keywords: Dict[str, Origin]) -> Origin:
@@ -92,6 +94,12 @@ class _Reader(ast.NodeVisitor):
     def visit_FunctionDef(self, node: ast.FunctionDef) -> None:
         self._nested[node.name] = node
 
+    def visit_Import(self, node: ast.Import) -> None:
+        """Nothing is imported here, so a module is known only if the project has loaded it."""
+        for alias in node.names:
+            module = alias.name if alias.asname else alias.name.partition(".")[0]
+            self._around[alias.asname or module] = sys.modules.get(module)
+
     def visit_Return(self, node: Union[ast.Return, ast.Yield, ast.YieldFrom]) -> None:
         self._result = max(self._result, self._highest([node.value]))
 
@@ -105,6 +113,7 @@ class _Reader(ast.NodeVisitor):
                 self._assign(target.value, Origin.PRIVATE)
             else:
                 self._assign(target, origin)
+                self._created.update(_creation_flag(target, node.value))
 
     def visit_NamedExpr(self, node: Union[ast.NamedExpr, ast.AnnAssign]) -> Origin:
         origin = self._highest([node.value])
@@ -118,7 +127,10 @@ class _Reader(ast.NodeVisitor):
 
     def visit_If(self, node: ast.If) -> None:
         self.visit(node.test)
-        self._either(node.body, node.orelse)
+        test, if_true, if_false = node.test, node.body, node.orelse
+        if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
+            test, if_true, if_false = test.operand, if_false, if_true
+        self._either(if_true, if_false, self._created.get(test.id) if isinstance(test, ast.Name) else None)
 
     def visit_ExceptHandler(self, node: ast.ExceptHandler) -> None:
         self._either(node.body, [])
@@ -127,6 +139,12 @@ class _Reader(ast.NodeVisitor):
         origin = self._highest([node.iter])
         for _ in range(2):  # the second pass sees what the first has collected
             self._assign(node.target, origin)
+            self._either(node.body, [])
+        self._either(node.orelse, [])
+
+    def visit_While(self, node: ast.While) -> None:
+        for _ in range(2):
+            self.visit(node.test)
             self._either(node.body, [])
         self._either(node.orelse, [])
 
@@ -143,8 +161,10 @@ class _Reader(ast.NodeVisitor):
     def _locked_names(self) -> Set[str]:
         return {name for name, origin in self._variables.items() if origin is Origin.LOCKED}
 
-    def _either(self, first: List[ast.stmt], second: List[ast.stmt]) -> None:
+    def _either(self, first: List[ast.stmt], second: List[ast.stmt], new_in_first: Optional[str] = None) -> None:
         before = dict(self._variables)
+        if new_in_first:
+            self._variables[new_in_first] = Origin.PRIVATE
         self._highest(first)
         after_first, self._variables = self._variables, before
         self._highest(second)
@@ -154,6 +174,7 @@ class _Reader(ast.NodeVisitor):
     def _assign(self, target: ast.expr, origin: Origin) -> None:
         if isinstance(target, ast.Name):
             self._variables[target.id] = origin
+            self._created = {flag: row for flag, row in self._created.items() if target.id not in (flag, row)}
         elif isinstance(target, (ast.Tuple, ast.List)):
             for item in target.elts:
                 self._assign(item, origin)
@@ -176,6 +197,13 @@ class _Reader(ast.NodeVisitor):
     def visit_Subscript(self, node: ast.Subscript) -> Origin:
         return self._highest([node.value])
 
+    def visit_BinOp(self, node: ast.expr) -> Origin:
+        operands = []
+        while isinstance(node, ast.BinOp):  # a long concatenation would exceed the recursion limit
+            operands.append(node.right)
+            node = node.left
+        return self._highest([node, *reversed(operands)])
+
     def visit_Dict(self, node: ast.Dict) -> Origin:
         return self._highest(node.values)
 
@@ -196,10 +224,14 @@ class _Reader(ast.NodeVisitor):
     def visit_Attribute(self, node: ast.Attribute) -> Origin:
         """A model's attribute may be a manager. That of a locked row may be a related row, which the lock does not cover."""
         owner = self._highest([node.value])
+        if node.attr == "object_list":  # of a Paginator's page
+            return owner
         is_read = owner in (Origin.MODEL, Origin.LOCKED) or (owner is Origin.UNKNOWN and node.attr in _MANAGERS)
         return Origin.UNLOCKED if is_read else owner
 
     def visit_Call(self, node: ast.Call) -> Origin:
+        if _last_name(node.func) == "map" and len(node.args) > 1:
+            return self.visit_Call(ast.copy_location(ast.Call(node.args[0], node.args[1:], []), node))
         arguments = [self._highest([argument]) for argument in node.args]
         keywords = {keyword.arg or "": self._highest([keyword.value]) for keyword in node.keywords}
         name, callee = _last_name(node.func), self._resolved(node.func)
@@ -211,9 +243,11 @@ class _Reader(ast.NodeVisitor):
             return reader.read(self._nested[name], arguments, keywords)
         if self._is_of_project(callee) and (definition := _definition_of(callee, self._search)):
             return _Reader(self._search, callee, self._is_atomic).read(definition, arguments, keywords)
-        if isinstance(node.func, ast.Attribute) and callee is None:
+        if name.endswith("Paginator"):
+            return max([*arguments, *keywords.values()], default=Origin.UNKNOWN)
+        if isinstance(node.func, ast.Attribute) and callee is None and name != "through":
             return self._method(node, node.func, arguments, keywords)
-        is_class = name[:1].isupper() and not name.endswith("Paginator")
+        is_class = name[:1].isupper() or name == "through"
         if is_class or self._highest([node.func]) in (Origin.MODEL, Origin.PRIVATE):
             return Origin.REBUILT if Origin.UNLOCKED in (keywords.get("pk"), keywords.get("id")) else Origin.PRIVATE
         return max(arguments, default=Origin.UNKNOWN)  # as list() and enumerate() pass their items on
@@ -232,7 +266,7 @@ class _Reader(ast.NodeVisitor):
             return Origin.PRIVATE
         if name == "select_for_update":
             return Origin.LOCKED
-        return Origin.UNLOCKED if owner is Origin.UNKNOWN and name in _QUERIES else owner
+        return Origin.UNLOCKED if owner in (Origin.UNKNOWN, Origin.MODEL) and name in _QUERIES else owner
 
     def _saved_by(self, call: ast.Call, owner: ast.expr) -> Origin:
         """With positional arguments, it saves something else, such as an image. But ``row.file.save(name, content)`` saves the row too."""
@@ -266,6 +300,13 @@ class _Reader(ast.NodeVisitor):
 
 def _last_name(node: ast.expr) -> str:
     return node.attr if isinstance(node, ast.Attribute) else node.id if isinstance(node, ast.Name) else ""
+
+
+def _creation_flag(target: ast.expr, value: ast.expr) -> Dict[str, str]:
+    """{"created": "row"} for ``row, created = ….get_or_create()``."""
+    names = [item.id for item in getattr(target, "elts", ()) if isinstance(item, ast.Name)]
+    may_create = isinstance(value, ast.Call) and _last_name(value.func) == "get_or_create"
+    return {names[1]: names[0]} if may_create and len(names) == 2 else {}
 
 
 def _opens_transaction(node: ast.expr) -> bool:

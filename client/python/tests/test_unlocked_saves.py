@@ -81,6 +81,30 @@ class UnlockedSavesTest(unittest.TestCase):
         self.check(body)
         self.check(f"{body}  # lost", is_atomic=False)
 
+    def test_rows_that_pass_through_a_library_or_a_callback(self):
+        self.check(
+            "import itertools as tools\nfor order in tools.islice(model.objects.all(), 9): order.save()  # lost",
+            "for order in Paginator(object_list=model.objects.all(), per_page=9).page(1): order.save()  # lost",
+            "for order in getattr(model, manager).all(): order.save()  # lost",
+            "def fix(order): order.save()  # lost\nlist(map(fix, model.objects.all()))",
+            "batch = []\nwhile more():\n  model.objects.bulk_update(batch, ['n'])  # lost\n  batch = list(model.objects.all())",
+            "for order in Paginator(model.objects.select_for_update(), 9).page(1).object_list: order.save()",
+            "for order in model.objects.all(): model.tags.through(order=order).save()",
+            "for order in model.objects.all(): build_invoice(order=order).save()",
+        )
+
+    def test_a_row_that_get_or_create_has_created(self):
+        start = "order, is_new = model.objects.get_or_create()\n"
+        self.check(
+            f"{start}if is_new: order.save()\nelse: order.save()  # lost\norder.save()  # lost",
+            f"{start}if not is_new: order.save()  # lost\nelse: order.save()",
+            f"{start}order = model.objects.get()\nif is_new: order.save()  # lost",
+            f"{start}is_new = True\nif is_new: order.save()  # lost",
+        )
+
+    def test_a_long_expression_hides_nothing(self):
+        self.check("text = " + " + ".join(["name"] * 300) + "\nmodel.objects.get().save()  # lost")
+
     def test_other_functions(self):
         self.check("def fix(order): order.save()  # lost\nfix(model.objects.get())", "def fix(order): order.save()\nfix(model())")
         self.check("Tools.fix(order=model.objects.get())", tail="class Tools:\n  @staticmethod\n  def fix(order): order.save()  # lost")
