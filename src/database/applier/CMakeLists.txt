@@ -2,7 +2,7 @@ syzygy_library(syzygy_applier
   applier.cpp catalog.cpp compare.cpp diagnosis.cpp election.cpp emptied_schema.cpp guarded_target.cpp progress.cpp repeat.cpp replicas.cpp setup.cpp
   copy_messages.cpp losses.cpp new_relations.cpp row_access.cpp statements.cpp target.cpp target_session.cpp tool_sessions.cpp
   backfill/control.cpp backfill/key_cursor.cpp backfill/loop.cpp backfill/pace.cpp backfill/page_cursor.cpp
-  backfill/throttle.cpp backfill/worker.cpp
+  backfill/last_pass.cpp backfill/throttle.cpp backfill/worker.cpp
   execution/failure.cpp execution/lock_waiter.cpp execution/reporter.cpp execution/runner.cpp
   fence/break_glass.cpp fence/claimer.cpp fence/ddl_guard.cpp fence/fence_row.cpp fence/settler.cpp
   history/adopter.cpp history/editor.cpp history/errors.cpp history/local_steps.cpp history/reader.cpp history/tool_history.cpp

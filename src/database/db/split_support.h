@@ -57,11 +57,6 @@ class SplitSupport {
   // The condition that a row is in the pages from `from` up to `end`.
   [[nodiscard]] virtual std::string in_pages(const TableLayout& layout, std::uint64_t from,
                                              std::uint64_t end) const = 0;
-  // Fills up to `limit` of the remaining rows. It reads the whole table, and locks only what it finds.
-  [[nodiscard]] virtual std::string fill_remaining(const migration::Backfill& backfill,
-                                                   const migration::FillStatement& fill, int limit) const = 0;
-  // The condition that this statement has found no row. REQUIRES: its transaction.
-  [[nodiscard]] virtual std::string none_filled() const = 0;
 
   // The check that proves a copied column equal to its original, derived from the live catalog. `index` is that of the
   // swap's statement, and makes the constraint's name unique.

@@ -120,7 +120,8 @@ Result<void> Filler::sweep(const FillWork& work, const std::string& table) {
     first = batch.end;
     pages = next_batch_pages(pages, db::since(began), kBatchTimeInUse);
   }
-  return {};
+  // An update may have moved a row to a finished page, or out of a batch that was waiting for it.
+  return session_.write("fill the newer rows", [&] { return run_batch(work, Pages{}); });
 }
 
 Result<void> Filler::finish(const Work& publish) {

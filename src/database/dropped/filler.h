@@ -48,7 +48,8 @@ class Filler {
   Result<void> start(const Work& create);
   // REQUIRES: start(), or can_resume().
   Result<void> fill(const FillWork& work, const RestoreObserver& observer, const Work& with_each = {});
-  // The same over the pages of a live table, without a position.
+  // The same over the pages of a live table, without a position, and once more over all of them. REQUIRES: the
+  // statement skips the rows that it has filled.
   Result<void> sweep(const FillWork& work, const std::string& table);
   // In one transaction: calls `publish`, and records that the values are back.
   Result<void> finish(const Work& publish);

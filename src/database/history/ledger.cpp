@@ -554,10 +554,8 @@ db::Sql<void> Ledger::write_keyed_backfill(const Step& step, bool queued) {
   return write_reached(RunInfo{}, step.id, queued ? queued_text(step) : std::string(kKeyedBackfill));
 }
 
-db::Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
-                                    std::string_view only_if) {
-  return write(ledger_sql(db_, "begun reached") + (only_if.empty() ? "" : " and ") + std::string(only_if),
-               {application_, step_key(id), reached_text(run, reached)});
+db::Sql<void> Ledger::write_reached(const RunInfo& run, const StepId& id, std::string_view reached) {
+  return write(ledger_sql(db_, "begun reached"), {application_, step_key(id), reached_text(run, reached)});
 }
 
 db::Sql<void> Ledger::write_reverted(const std::string& key, std::string_view which) {

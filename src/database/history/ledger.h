@@ -114,9 +114,8 @@ class Ledger {
   db::Sql<void> write_backfill_begun(const RunInfo& run, const Step& step);
   // Then, for -- syzygy:backfill. A `queued` step counts as done.
   db::Sql<void> write_keyed_backfill(const Step& step, bool queued);
-  // See BegunStep::reached. After a standalone statement it may be written outside a transaction. `only_if` is SQL.
-  db::Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached,
-                              std::string_view only_if = {});
+  // See BegunStep::reached. After a standalone statement it may be written outside a transaction.
+  db::Sql<void> write_reached(const RunInfo& run, const StepId& id, std::string_view reached);
   // Inserts the step's row. A down also marks its up as reverted, and a repeatable step its previous version. REQUIRES:
   // forget_begun().
   db::Sql<void> write_history(const RunInfo& run, const Step& step, Duration took);

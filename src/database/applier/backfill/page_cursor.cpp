@@ -11,10 +11,7 @@ namespace syzygy::applier {
 namespace {
 
 constexpr std::string_view kPage = "page ";
-constexpr std::string_view kAllFilled = "filled";
 constexpr std::uint64_t kPagesMin = 2;  // up to 500 narrow rows, which take about one --batch-time on a slow server
-constexpr int kRowsMoved = 1'000;
-constexpr int kSearchesMax = 100;
 
 }  // namespace
 
@@ -49,63 +46,57 @@ db::Sql<void> PageCursor::decide_on_triggers() {
 
 void PageCursor::guard_rows() {
   const std::string whole = "UPDATE " + backfill_.table + " SET " + backfill_.set + " WHERE " + backfill_.where;
-  guarded_ = row_access(whole, migration::analyze_statement(migration::Dialect::kPostgres, whole));
+  setup_.guarded = row_access(whole, migration::analyze_statement(migration::Dialect::kPostgres, whole));
 }
 
 BatchLimits PageCursor::limits() const { return {kPagesMin, backfill_.pages}; }
 
 db::Sql<std::optional<Batch>> PageCursor::next(std::uint64_t size) {
-  if (phase_ == Phase::kPages && page_ > layout_.pages) {
+  if (!last_pass_ && page_ > layout_.pages) {
     auto layout = SYZYGY_TRY(pages_.read_layout(backfill_.table));
-    if (layout.files == layout_.files) {
-      phase_ = backfill_.filled == migration::Filled::kByTrigger ? Phase::kDone : Phase::kSearch;
-    } else {  // the table was rewritten, so unfilled rows can be on any page
+    if (layout.files != layout_.files) {  // the table was rewritten, so unfilled rows can be on any page
       layout_ = std::move(layout);
       page_ = 0;
+    } else if (backfill_.filled == migration::Filled::kByTrigger) {
+      return std::nullopt;
+    } else {
+      last_pass_.emplace(db_, backfill_, setup_, layout.pages == 0);
     }
   }
-  if (phase_ == Phase::kDone) return std::nullopt;
-  batch_end_ = phase_ == Phase::kPages ? page_ + size : page_;
-  Batch batch;
-  batch.sql = batch_sql();
-  batch.position = position_of(batch_end_);
-  batch.done = std::min(batch_end_, layout_.pages);
-  batch.total = layout_.pages;
-  batch.waits_long = phase_ != Phase::kPages;
+  batch_end_ = last_pass_ ? page_ : page_ + size;
+  if (!last_pass_) return batch_where(pages_.in_pages(layout_, page_, batch_end_) + " AND " + backfill_.where);
+
+  const std::optional<std::string> remaining = SYZYGY_TRY(last_pass_->next(size));
+  if (!remaining) return std::nullopt;
+  const bool waits_long = size == 1 || last_pass_->is_whole();
+  Batch batch = batch_where(*remaining);
+  batch.waits_long = waits_long;
   return batch;
 }
 
-std::string PageCursor::batch_sql() const {
-  if (phase_ == Phase::kSearch) return pages_.fill_remaining(backfill_, fill_, kRowsMoved);
-  const std::string pages = phase_ == Phase::kPages ? pages_.in_pages(layout_, page_, batch_end_) + " AND " : "";
-  return fill_.where(pages + backfill_.where);
+Batch PageCursor::batch_where(const std::string& condition) const {
+  return {.sql = fill_.where(condition),
+          .position = position_of(batch_end_),
+          .done = std::min(batch_end_, layout_.pages),
+          .total = layout_.pages};
 }
 
-// A search reports its result through the mark, so that no reply is awaited while its rows are locked.
 db::Sql<void> PageCursor::submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) {
+  const std::optional<db::RowAccess>& guarded = setup_.guarded;
   auto done = ledger_.write_reached(run_, step_.id, batch.position);
+  if (done && last_pass_) done = last_pass_->prepare_batch();
   if (done && skips_triggers_) done = pages_.skip_triggers(true);
-  if (done && guarded_) done = db_.visibility()->begin_row_guard(*guarded_, {db::Origin::Part::kMigration, index});
+  if (done && guarded) done = db_.visibility()->begin_row_guard(*guarded, {db::Origin::Part::kMigration, index});
   if (done) done = db_.submit({batch.sql, index}, waits);
-  if (done && guarded_) done = db_.visibility()->end_row_guard();
+  if (done && guarded) done = db_.visibility()->end_row_guard();
   if (done && skips_triggers_) done = pages_.skip_triggers(false);
-  if (done && phase_ == Phase::kSearch) done = ledger_.write_reached(run_, step_.id, kAllFilled, pages_.none_filled());
   return done;
 }
 
 db::Sql<void> PageCursor::advance(const Batch& batch) {
   page_ = batch_end_;
   reached_ = batch.position;
-  if (phase_ == Phase::kWhole) phase_ = Phase::kDone;
-  if (phase_ != Phase::kSearch) return {};
-  const auto mark = SYZYGY_TRY(ledger_.begun(step_.id));
-  if (mark && mark->reached == kAllFilled) {
-    reached_ = kAllFilled;
-    phase_ = Phase::kDone;
-  } else if (++searches_ == kSearchesMax) {
-    phase_ = Phase::kWhole;
-  }
-  return {};
+  return last_pass_ ? last_pass_->advance() : db::Sql<void>{};
 }
 
 }  // namespace syzygy::applier

@@ -2,14 +2,16 @@
 //
 // It needs no key and reads each page once, but meets a row again after an update has moved it. That is safe only
 // because the statement's condition excludes the rows that are filled. The position is in the step's mark, in the form
-// that released clients also read and write.
+// that released clients also read and write. Unless a trigger fills the rows that move, last_pass.h finds them.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "applier/backfill/cursor.h"
+#include "applier/backfill/last_pass.h"
 #include "db/driver.h"
 #include "db/split_support.h"
 #include "history/ledger.h"
@@ -20,8 +22,14 @@ class PageCursor final : public BackfillCursor {
  public:
   // The references must outlive it. REQUIRES: db.split_support().
   PageCursor(db::Driver& db, history::Ledger& ledger, const history::RunInfo& run, const Step& step,
-             const migration::Backfill& backfill)
-      : db_(db), pages_(*db.split_support()), ledger_(ledger), run_(run), step_(step), backfill_(backfill) {}
+             const migration::Backfill& backfill, LastPass::Setup setup)
+      : db_(db),
+        pages_(*db.split_support()),
+        ledger_(ledger),
+        run_(run),
+        step_(step),
+        backfill_(backfill),
+        setup_(std::move(setup)) {}
 
   // Finds the position from which an earlier run can be resumed, or else the first page. Fails if the backfill
   // must skip triggers, and this role cannot.
@@ -42,16 +50,9 @@ class PageCursor final : public BackfillCursor {
   db::Sql<void> advance(const Batch& batch) override;
 
  private:
-  enum class Phase : std::uint8_t {
-    kPages,
-    kSearch,  // for the rows that updates have moved to finished pages
-    kWhole,   // the statement as written, because filled rows still match its condition
-    kDone,
-  };
-
   db::Sql<void> decide_on_triggers();
   [[nodiscard]] std::string position_of(std::uint64_t page) const;
-  [[nodiscard]] std::string batch_sql() const;
+  [[nodiscard]] Batch batch_where(const std::string& condition) const;
 
   db::Driver& db_;
   db::SplitSupport& pages_;
@@ -59,14 +60,13 @@ class PageCursor final : public BackfillCursor {
   const history::RunInfo& run_;
   const Step& step_;
   const migration::Backfill& backfill_;
+  LastPass::Setup setup_;
   db::TableLayout layout_;
   migration::FillStatement fill_;
-  Phase phase_ = Phase::kPages;
+  std::optional<LastPass> last_pass_;  // once every page is done
   std::uint64_t page_ = 0;
   std::uint64_t batch_end_ = 0;  // of the batch that next() returned last
-  int searches_ = 0;
   bool skips_triggers_ = false;
-  std::optional<db::RowAccess> guarded_;
   std::string reached_;  // what the mark says
 };
 

@@ -43,6 +43,7 @@ class BackfillRun {
   void warn_of_triggers(const std::string& triggers) const;
   void warn_of_hidden_rows() const;
   [[nodiscard]] StepFailed fail(const std::string& message) const;
+  [[nodiscard]] std::size_t index() const { return index_; }
 
  private:
   void warn(const std::string& text, CodedMessage coded) const;

@@ -23,7 +23,10 @@ ApplyResult PagedBackfillOperation::apply() {
     return std::move(*ended);
   }
 
-  PageCursor cursor(db_, ledger_, context_.run, step_.step, backfill_);
+  const std::string what = "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set);
+  PageCursor cursor(
+      db_, ledger_, context_.run, step_.step, backfill_,
+      {.index = run_.index(), .waits = runner_.reporter().run_options(context_, what, YieldPolicy::kNever)});
   db::SideEffects effects;
   const auto open = [&]() -> db::Sql<void> {
     SYZYGY_TRY(cursor.open());
@@ -41,7 +44,7 @@ ApplyResult PagedBackfillOperation::apply() {
     run_.warn_of_hidden_rows();
   }
 
-  ApplyResult result = run_.run(cursor, "filling " + statement_excerpt(backfill_.table + ": " + backfill_.set));
+  ApplyResult result = run_.run(cursor, what);
   if (auto* failed = std::get_if<StepFailed>(&result); failed != nullptr && !effects.bridge_removal.empty()) {
     if (migration::is_later_step(step_.step.id) && !history::can_undo_up_to(context_.run, step_.step)) {
       effects.bridge_removal = "Fix the error, and rerun this command.";

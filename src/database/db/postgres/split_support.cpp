@@ -1,7 +1,5 @@
 #include "db/postgres/split_support.h"
 
-#include <fmt/format.h>
-
 #include <cstdlib>
 
 #include "db/postgres/message.h"
@@ -81,14 +79,6 @@ std::string PostgresSplitSupport::in_pages(const TableLayout& layout, std::uint6
          "pg_catalog.generate_series(" +
          first + ", " + std::to_string(end - 1) + ") AS page, pg_catalog.generate_series(1, " + layout.rows_per_page +
          ") AS item))";
-}
-
-std::string PostgresSplitSupport::fill_remaining(const migration::Backfill& backfill,
-                                                 const migration::FillStatement& fill, int limit) const {
-  const std::string remaining = fmt::format("ctid = ANY (ARRAY(SELECT ctid FROM {0} WHERE {1} LIMIT {2})) AND {1}",
-                                            backfill.table, backfill.where, limit);
-  return "WITH filled AS (" + fill.where(remaining) +
-         " RETURNING 1) SELECT pg_catalog.set_config('syzygy.filled', pg_catalog.count(*)::text, true) FROM filled";
 }
 
 Sql<bool> PostgresSplitSupport::holds_data(const migration::ObjectName& table, const std::string& column) {

@@ -22,9 +22,6 @@ class PostgresSplitSupport final : public SplitSupport {
   Sql<std::string> grant_to_skip_triggers() override;
   Sql<void> skip_triggers(bool skip) override;
   [[nodiscard]] std::string in_pages(const TableLayout& layout, std::uint64_t from, std::uint64_t end) const override;
-  [[nodiscard]] std::string fill_remaining(const migration::Backfill& backfill, const migration::FillStatement& fill,
-                                           int limit) const override;
-  [[nodiscard]] std::string none_filled() const override { return "pg_catalog.current_setting('syzygy.filled') = '0'"; }
   Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) override {
     return swap_verification(db_, swap, index);
   }

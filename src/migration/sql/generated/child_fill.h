@@ -25,7 +25,7 @@ inline constexpr std::string_view kDetectsHiddenChild = "the backfill has insert
 // PL/pgSQL with the placeholders that rewrite/sql/table_bridge.cpp fills in.
 std::string copy_to_child_body(HiddenChild hidden);
 
-// A backfill's statement, without its condition. It accepts a RETURNING clause.
+// A backfill's statement, without its condition.
 struct FillStatement {
   std::string before;
   std::string after = {};
