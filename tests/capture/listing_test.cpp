@@ -40,12 +40,50 @@ Result<migration::MigrationPlan> plan_after_first(const std::vector<std::string>
   return migration::make_plan(chain_of(texts), {{StepId{"1"}, "", Stage::kPreDeploy}}, request);
 }
 
-TEST(ToolStep, DoesNotOvertakeADeferredStepWhateverItDeclares) {
+// Why the last migration cannot run before the post-deploy one; empty if it can.
+std::string refusal_to_pass(const std::string& deferred, const std::string& last) {
   const auto plan = plan_after_first(
-      {"CREATE TABLE a (x int);", "DROP TABLE a;", std::string(kPreDeployTool) + "-- syzygy:depends none\n"},
-      PlanStage::kPreDeploy);
-  ASSERT_FALSE(plan);
-  EXPECT_THAT(plan.error().message, testing::HasSubstr("because 3 is a tool step"));
+      {"CREATE TABLE a (x int, y int);", "-- syzygy:stage post_deploy\n" + deferred, last}, PlanStage::kPreDeploy);
+  if (plan) {
+    EXPECT_THAT(plan->steps, ElementsAre(testing::Field(&migration::PlannedStep::tool_id, "r3")));
+    return {};
+  }
+  EXPECT_THAT(plan.error().message, testing::Not(testing::HasSubstr("stages_after")));
+  return plan.error().message;
+}
+
+TEST(ToolStep, ThatChangesNoSchemaPassesStepsThatChangeNoRows) {
+  const std::string loop = std::string(kPreDeployTool) + "/* read */ SELECT * FROM a;\nINSERT INTO a VALUES (1);";
+  for (const char* deferred : {"ALTER TABLE a DROP y", "ALTER TABLE a ADD CHECK (x > 0)", "CREATE INDEX ON a (x)"})
+    EXPECT_EQ(refusal_to_pass(deferred, loop), "") << deferred;
+}
+
+TEST(ToolStep, OtherwiseNeedsItsDependenciesDeclared) {
+  for (const auto& [deferred, sql] : {std::pair{"UPDATE a SET x = 1", ""},
+                                      {"TRUNCATE a", ""},
+                                      {"CALL clean_up()", ""},
+                                      {"ALTER TABLE a ALTER x TYPE numeric", ""},
+                                      {"ALTER TABLE a DROP y, ADD y text", ""},
+                                      {"DROP TABLE a", "CREATE TABLE b ()"}}) {
+    SCOPED_TRACE(deferred);
+    const std::string tool = std::string(kPreDeployTool) + sql;
+    EXPECT_THAT(refusal_to_pass(deferred, tool), testing::HasSubstr("add -- syzygy:depends none to 3_m.sql"));
+    EXPECT_EQ(refusal_to_pass(deferred, "-- syzygy:depends none\n" + tool), "");
+    EXPECT_THAT(refusal_to_pass(deferred, "-- syzygy:depends 2\n" + tool), testing::HasSubstr("declared by"));
+  }
+}
+
+TEST(ToolStep, IsPassedByNothing) {
+  for (const std::string later : {kPreDeployTool, "CREATE TABLE b ()"}) {
+    EXPECT_THAT(refusal_to_pass("-- syzygy:tool\n", "-- syzygy:depends none\n" + later),
+                testing::HasSubstr("no migration can pass a pending tool step"));
+  }
+}
+
+TEST(ToolStep, NeverPassesAPreDeployStep) {
+  EXPECT_FALSE(plan_after_first({"CREATE TABLE a (x int);", "CREATE INDEX ON a (x);",
+                                 "-- syzygy:tool\n-- syzygy:stage post_deploy\n-- syzygy:depends none\n"},
+                                PlanStage::kPostDeploy));
 }
 
 TEST(ToolStep, WaitsForABackgroundBackfillAndHoldsBackWhatFollows) {

@@ -10,6 +10,7 @@
 #include "migration/plan/privilege_changes.h"
 #include "migration/plan/stage_decider.h"
 #include "migration/plan/stage_question.h"
+#include "migration/plan/tool_order.h"
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"
 
@@ -102,6 +103,7 @@ class ForwardPlanner {
     Blocked blocked;
     StageQuestion question{.asked = request_.stage};  // covers all files, so that they can be fixed together
     std::optional<Error> refused;                     // the first dependency on a deferred migration
+    bool is_tool_out_of_turn = false;
     for (Pending& pending : all) {
       const Migration& migration = *pending.migration;
       SYZYGY_TRY(history_.check_order(migration, pending.decision));
@@ -112,12 +114,15 @@ class ForwardPlanner {
             place(pending, std::span(all).subspan(static_cast<std::size_t>(&pending - all.data()) + 1), blocked);
         if (placed) continue;
         if (!refused) refused = std::move(placed.error());
+        is_tool_out_of_turn = is_tool_out_of_turn || first_tied_by_tool(migration, blocked) != nullptr;
       }
       // stages_after would resolve this migration and all earlier ones. Continue as if it had.
       if (!migration.repeatable) question.settled_after = migration_id(migration.id);
       blocked = {};
       closed_.clear();
     }
+    // That happens between current releases, whose drops stages_after would apply under old code.
+    if (is_tool_out_of_turn) question.settled_after = {};
     if (!question.about.empty())
       return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
     if (!refused) return {};
@@ -205,6 +210,7 @@ class ForwardPlanner {
   static std::optional<Obstacle> obstacle_of(const Migration& migration, const Footprint& footprint,
                                              const Blocked& blocked, const Footprints& touched) {
     if (!migration.depends) {
+      if (is_tool_step(migration)) return std::nullopt;  // see tool_order.h
       const auto tie = touched.find(footprint);
       if (!tie) return std::nullopt;
       const Pending* reason = blocked.reasons.at(blocked.in_order[tie->number]->migration->id);
@@ -220,23 +226,45 @@ class ForwardPlanner {
     return std::nullopt;
   }
 
-  // A tool runs its migrations in order, so nothing overtakes a tool step, and it overtakes nothing. Returns the
-  // blocked migration that this one must follow for that reason.
-  static const Pending* barrier_of(const Migration& migration, const Blocked& blocked) {
+  // The first blocked migration for which either it or this one is a tool step.
+  static const Pending* first_tied_by_tool(const Migration& migration, const Blocked& blocked) {
     const auto found = std::ranges::find_if(
         blocked.in_order, [&](const Pending* one) { return is_tool_step(migration) || is_tool_step(*one->migration); });
     return found == blocked.in_order.end() ? nullptr : *found;
   }
 
-  [[nodiscard]] Result<void> crosses_barrier(const Pending& pending, const Pending& by) const {
+  // Refuses a migration of this stage that would pass a tool step, or that is one and may need what it would pass.
+  [[nodiscard]] Result<void> check_tool_order(const Pending& pending, const Blocked& blocked) const {
     const Migration& migration = *pending.migration;
-    const Migration& tool_step = is_tool_step(migration) ? migration : *by.migration;
+    for (const Pending* deferred : blocked.in_order) {
+      const Migration& earlier = *deferred->migration;
+      if (!is_tool_step(earlier)) continue;
+      return must_follow(pending, *deferred, "no migration can pass a pending tool step",
+                         "Replace " + earlier.up.path + " with SQL; or correct either stage with -- syzygy:stage");
+    }
+    if (pending.stage != PlanStage::kPreDeploy) {
+      return must_follow(pending, *blocked.in_order.front(), migration.id.value + " is a tool step",
+                         "Correct either stage with -- syzygy:stage");
+    }
+    if (migration.depends) return {};
+    for (const Pending* deferred : blocked.in_order) {
+      const std::string doubt = doubt_about_passing(pending.read, deferred->migration->id, deferred->read);
+      if (doubt.empty()) continue;
+      return must_follow(
+          pending, *deferred, migration.id.value + " is a tool step, and " + doubt,
+          "If the program may run before every pending post-deploy step, add -- syzygy:depends none to " +
+              migration.up.path);
+    }
+    return {};
+  }
+
+  [[nodiscard]] Result<void> must_follow(const Pending& pending, const Pending& by, const std::string& why,
+                                         const std::string& remedy) const {
+    const Migration& migration = *pending.migration;
     return refuse("PLAN_AMBIGUOUS",
                   "migration " + named(migration.id, pending.decision) + " must follow " +
                       named(by.migration->id, by.decision) + ", which " + flag_of(request_.stage) +
-                      " does not apply, because " + tool_step.id.value + " is a tool step. Replace " +
-                      tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage; or " +
-                      first_the_other(by),
+                      " does not apply, because " + why + ". " + remedy + "; or " + first_the_other(by),
                   {{"id", migration.id.value},
                    {"file", migration.up.path},
                    {"depends_on", by.migration->id.value},
@@ -396,7 +424,8 @@ class ForwardPlanner {
       const WaitingStep& by = *std::ranges::find(result_.waiting, obstacle->pending->migration->id, &WaitingStep::id);
       dependency = BackfillDependents::Dependency{by.backfill, "it follows " + by.id.value + ", " + obstacle->why};
     }
-    if (!dependency && last_queued_ && (is_tool_step(migration) || barrier_of(migration, waiting_) != nullptr)) {
+    if (!dependency && last_queued_ &&
+        (is_tool_step(migration) || first_tied_by_tool(migration, waiting_) != nullptr)) {
       dependency = BackfillDependents::Dependency{*last_queued_, "it is or follows a tool step"};
     }
     if (!dependency) return false;
@@ -443,12 +472,12 @@ class ForwardPlanner {
       blocked.in_order.push_back(&pending);
       result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
     };
-    const Pending* barrier = barrier_of(migration, blocked);
+    const Pending* barrier = first_tied_by_tool(migration, blocked);
     if (barrier != nullptr && takes_any(pending.decision)) {
       hold_back(*barrier, "must follow " + barrier->migration->id.value + ", because one of them is a tool step");
       return {};
     }
-    if (barrier != nullptr && wanted(pending.stage, pending.decision)) return crosses_barrier(pending, *barrier);
+    if (barrier != nullptr && wanted(pending.stage, pending.decision)) SYZYGY_TRY(check_tool_order(pending, blocked));
     if (is_empty) {
       if (obstacle) {
         hold_back(*obstacle->pending, "has no statements, and depends on " + obstacle->pending->migration->id.value);

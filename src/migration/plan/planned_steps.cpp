@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "migration/source/recorded_reads.h"
 #include "migration/sql/hidden_characters.h"
 #include "migration/sql/newer_syntax.h"
 #include "migration/sql/parser_version.h"
@@ -71,6 +72,8 @@ Result<void> check_syntax(const PlanRequest& request, const Script& script, cons
 Result<Read> read_script(const PlanRequest& request, const Script& script) {
   const Dialect dialect = request.dialect;
   auto statements = SYZYGY_TRY(statements_to_run(dialect, script));
+  // They are no dependencies, and a replay may lack the session in which they worked.
+  if (script.captured.tool_reason) std::erase_if(statements, is_recorded_read);
   Read read{read_statements(dialect, std::move(statements), [&] { return request.quit.stop_requested(); }), {}, {}, {}};
   if (request.quit.stop_requested()) return stopped();
   read.mode =
