@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "capture/files.h"
+#include "capture/successor.h"
 
 namespace syzygy::capture {
 namespace {
@@ -213,6 +214,54 @@ TEST(Recording, ARowCountIsADoubtUnlessTheSourceHasNoCondition) {
   }
   EXPECT_EQ(doubt_of("ALTER TABLE a ADD b int", "if postgres: run()"), "");
   EXPECT_EQ(doubt_of("INSERT INTO a VALUES (1)", std::nullopt), "");
+}
+
+TEST(Recording, AConditionInAlembicIsADoubtOnlyBesideARowCount) {
+  const auto is_program = [](const std::string& condition) {
+    Recording recording = *cut({"UPDATE a SET b = 1", records("1")});
+    RecordedMigration& migration = recording.migrations[0];
+    migration.record.table = {"", "alembic_version", "version_num"};
+    const std::string released = digest_of({.record = {}, .transactions = migration.transactions, .program = "any"});
+    migration.source = SourceFile{"1.py", "if " + condition + ": run()"};
+    mark_doubts(recording, 2031, 3);
+    EXPECT_TRUE(matches_digest(migration, released));
+    return !migration.program.empty();
+  };
+  EXPECT_FALSE(is_program("bind.dialect.name == 'sqlite'"));
+  EXPECT_TRUE(is_program("result.rowcount == 3"));
+  EXPECT_TRUE(is_program("session.query(A).update(values) == 3"));
+}
+
+// Each statement comes with its transaction, and the record is in transaction 0.
+std::string file_for(const std::vector<std::pair<std::size_t, std::string>>& statements) {
+  Transcript run;
+  for (const auto& [transaction, sql] : statements) run.statements.push_back({.sql = sql, .transaction = transaction});
+  run.statements.push_back({.sql = records("1")});
+  return migration_file(cut_transcript(run, {}, true, kTool, kCatalog).value().migrations[0], "0010").text;
+}
+
+TEST(Recording, AReadStaysUnderTheLocksThatWereHeld) {
+  const std::string add = "ALTER TABLE a ADD b int";
+  for (const std::string read : {"SELECT * FROM a", "DECLARE c CURSOR FOR SELECT * FROM a", "COPY a TO STDOUT"}) {
+    const std::string both = add + ";\n/* read */ " + read + ";\n";
+    EXPECT_THAT(file_for({{0, add}, {0, read}, {0, read}}), testing::EndsWith("\nBEGIN;\n" + both + "COMMIT;\n"));
+    EXPECT_THAT(file_for({{0, add}, {1, read}}), testing::EndsWith("\nBEGIN;\n" + both + "COMMIT;\n"));
+    EXPECT_THAT(file_for({{1, add}, {2, read}}),
+                testing::AllOf(testing::HasSubstr("no-transaction"), testing::EndsWith(both)));
+  }
+}
+
+TEST(Recording, ReadsStayOutOfTheDigest) {
+  EXPECT_EQ(digest_of(cut({"SELECT * FROM a", "DELETE FROM a", records("1")})->migrations[0]),
+            digest_of({.record = {}, .transactions = {{"DELETE FROM a"}}, .program = "it reads table a"}));
+}
+
+TEST(Recording, ANewCaptureReplacesTheReadsAndKeepsTheStageOfAProgram) {
+  const std::string marker = "-- syzygy:stage pre_deploy\n";
+  const migration::SourceFile old{"0010.sql", "0010.sql", marker + file_for({{0, "SELECT * FROM a"}}), {}};
+  for (const std::string sql : {"SELECT * FROM b", "SELECT clean_up()"})
+    EXPECT_EQ(successor_of(old, file_for({{0, sql}})), marker + file_for({{0, sql}}));
+  EXPECT_EQ(successor_of(old, file_for({{0, "DROP TABLE a"}})), file_for({{0, "DROP TABLE a"}}));
 }
 
 TEST(Recording, AnErrorHandlerIsADoubt) {

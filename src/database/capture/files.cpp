@@ -97,7 +97,7 @@ std::string FileNumbers::next(const std::string& tool_id) {
 
 CapturedFile migration_file(const RecordedMigration& migration, const std::string& number) {
   const bool is_program = !migration.program.empty();
-  const auto& transactions = migration.transactions;
+  const auto& transactions = migration.with_reads.empty() ? migration.transactions : migration.with_reads;
   const bool outside = transactions.size() > 1 ||
                        (transactions.size() == 1 && std::ranges::any_of(transactions.front(), refuses_transaction));
   migration::Captured captured{digest_of(migration), {migration.record}};

@@ -7,6 +7,7 @@
 #include "base/name.h"
 #include "base/text.h"
 #include "migration/source/formats.h"
+#include "migration/source/recorded_reads.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
@@ -175,7 +176,11 @@ Meaning read_row_change(std::string_view kind, const JsonValue& node, const Ment
 Meaning read_query(const JsonValue& node, const Mentions& mentions) {
   if (mentions.changes_rows) return {Role::kRows, "it reads rows that it changes"};
   const Role role = mentions.function.empty() ? Role::kRead : Role::kRows;
-  if (!mentions.user_table.empty()) return {role, "it reads table " + escape_controls(mentions.user_table)};
+  if (!mentions.user_table.empty()) {
+    return {.role = role,
+            .program = std::string(migration::kReadsTable) + escape_controls(mentions.user_table),
+            .reads_table = role == Role::kRead};
+  }
   if (!mentions.function.empty()) return {role, "it reads the result of " + escape_controls(mentions.function) + "()"};
   if (!mentions.statistics.empty()) return {role, "it reads " + escape_controls(mentions.statistics)};
   if (mentions.session_user && !mentions.catalog_tables) return {role, "it reads the name of its user"};
@@ -206,14 +211,17 @@ Meaning read_utility(std::string_view kind, const JsonValue& node, const Mention
   if (kind == "TransactionStmt") {
     return {Role::kRead, tree::view(node, "kind") == "TRANS_STMT_SAVEPOINT" ? "it may continue after an error" : ""};
   }
-  if (kind == "CopyStmt") return {Role::kRead, "it uses COPY"};
+  const bool names_table = !mentions.user_table.empty();
+  if (kind == "CopyStmt")
+    return {.role = Role::kRead, .program = "it uses COPY", .reads_table = names_table && !tree::flag(node, "is_from")};
   if (kind == "FetchStmt") return {Role::kRead, "it reads from a cursor"};
   if (kind == "VariableShowStmt" && is_custom_setting(tree::view(node, "name"))) {
     return {Role::kRead, "it reads setting " + escape_controls(tree::view(node, "name"))};
   }
   if (is_any_of(kind, {"VariableShowStmt", "ClosePortalStmt", "DeallocateStmt", "DiscardStmt"})) return {Role::kRead};
-  if (is_any_of(kind, {"DeclareCursorStmt", "ExplainStmt"})) return {Role::kRead, read_query(node, mentions).program};
-  if (kind == "PrepareStmt" && !mentions.changes_rows) return {Role::kRead, read_query(node, mentions).program};
+  if (kind == "ExplainStmt") return {Role::kRead, read_query(node, mentions).program};
+  if (kind == "DeclareCursorStmt" || (kind == "PrepareStmt" && !mentions.changes_rows))
+    return {.role = Role::kRead, .program = read_query(node, mentions).program, .reads_table = names_table};
   if (is_any_of(kind, {"PrepareStmt", "ExecuteStmt"})) return {Role::kRead, "it uses PREPARE and EXECUTE"};
   if (mentions.own_tables && mentions.user_table.empty()) {
     return {kind == "LockStmt" ? Role::kBookkeeping : Role::kOwnSchema};

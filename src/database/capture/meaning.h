@@ -23,7 +23,7 @@ struct SystemCatalog {
 
 struct Meaning {
   enum class Role : std::uint8_t {
-    kRead,         // or transaction control; it does not belong in a file
+    kRead,         // or transaction control
     kBookkeeping,  // it uses only the tool's own tables, and is none of the next two
     kOwnSchema,    // it creates or alters them
     kRecord,       // it adds or removes an ID in the history table
@@ -39,6 +39,7 @@ struct Meaning {
   // Of a kRecord. An ID that is not a constant is empty.
   std::vector<std::string> adds = {};
   std::vector<std::string> removes = {};
+  bool reads_table = false;  // a kRead that gives the tool rows of the application
 };
 
 Meaning meaning_of(const Sent& statement, const Tool& tool, const SystemCatalog& catalog);

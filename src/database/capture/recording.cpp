@@ -11,6 +11,8 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/sha256.h"
+#include "migration/source/orm.h"
+#include "migration/source/recorded_reads.h"
 #include "migration/sql/edits.h"
 #include "migration/sql/statements.h"
 
@@ -72,9 +74,56 @@ void mark_routine(std::vector<Entry>& entries, const Transcript& idle) {
   for (auto first = entries.begin(); !first->ends_migration(); ++first) explain(*first);
 }
 
+// Collects RecordedMigration::with_reads, for one migration after another.
+class ReadsAndChanges {
+ public:
+  explicit ReadsAndChanges(const Transcript& run) {
+    for (const Sent& sent : run.statements) last_statements_[sent.transaction] = &sent;
+  }
+
+  void add_change(const Entry& entry) {
+    enter(entry.sent->transaction);
+    transactions_.back().push_back(entry.sent->sql);
+    has_changed_ = true;
+    if (entry.is_ddl()) shapes_.clear();  // the same read now runs under another lock
+  }
+
+  void add_read(const Sent& sent) {
+    // A transaction keeps its locks while the program reads on a second connection.
+    const bool holds_locks = has_changed_ && last_statements_.at(transaction_) > &sent;
+    // A loop over a seed table repeats its inner queries.
+    if (!shapes_.insert(migration::without_constants(sent.sql)).second) return;
+    if (!holds_locks) enter(sent.transaction);
+    transactions_.back().push_back(std::string(migration::kReadLabel) + " " + sent.sql);
+    has_reads_ = true;
+  }
+
+  std::vector<std::vector<std::string>> take() {
+    if (!has_reads_) transactions_.clear();
+    has_reads_ = has_changed_ = false;
+    shapes_.clear();
+    return std::exchange(transactions_, {});
+  }
+
+ private:
+  void enter(std::size_t transaction) {
+    if (!transactions_.empty() && transaction == transaction_) return;
+    transactions_.emplace_back();
+    transaction_ = transaction;
+    has_changed_ = false;
+  }
+
+  std::map<std::size_t, const Sent*> last_statements_;  // by transaction
+  std::vector<std::vector<std::string>> transactions_;
+  std::size_t transaction_ = 0;  // the last of them
+  bool has_changed_ = false;     // in that one
+  bool has_reads_ = false;
+  std::set<std::string> shapes_;  // of the reads since the last DDL
+};
+
 class TranscriptCutter {
  public:
-  explicit TranscriptCutter(const Tool& tool) : tool_(tool) {}
+  TranscriptCutter(const Tool& tool, const Transcript& run) : tool_(tool), with_reads_(run) {}
 
   Result<void> add(const Entry& entry) {
     if (entry.is(Meaning::Role::kRecord)) return entry.is_done() ? add_record(entry) : Result<void>{};
@@ -89,6 +138,7 @@ class TranscriptCutter {
     mark_program(current_, entry.meaning.program);
     if (entry.sent->outcome == Sent::Outcome::kFailed) mark_program(current_, "it continues after an error");
     if (entry.is_change()) add_change(entry);
+    if (entry.meaning.reads_table && entry.sent->outcome != Sent::Outcome::kFailed) with_reads_.add_read(*entry.sent);
     return {};
   }
 
@@ -126,6 +176,7 @@ class TranscriptCutter {
       return cannot_capture("the tool recorded migration " + escape_controls(record.id) +
                             " twice, as for several schemas. Make run under [capture] migrate only one");
     }
+    current_.with_reads = with_reads_.take();
     recording_.migrations.push_back(std::exchange(current_, {}));
     first_change_ = nullptr;
     transactions_.clear();
@@ -189,6 +240,7 @@ class TranscriptCutter {
       current_.transactions.emplace_back();
     }
     current_.transactions.back().push_back(entry.sent->sql);
+    with_reads_.add_change(entry);
   }
 
   const Tool& tool_;
@@ -198,6 +250,7 @@ class TranscriptCutter {
   RecordedMigration current_;
   const Entry* first_change_ = nullptr;    // of current_
   std::vector<std::size_t> transactions_;  // likewise
+  ReadsAndChanges with_reads_;
 };
 
 std::multiset<std::string> changes_of(const RecordedMigration& migration) {
@@ -248,6 +301,8 @@ std::string doubt_about(const RecordedMigration& migration, int year, int month)
   if (has_error_handler(source)) return "it may continue after an error";
   if (!migration.sees_row_counts) return {};
   if (!migration.source) return "it may test a row count, and its code was not found (set sources under [capture])";
+  // Many revisions test only the SQL dialect.
+  if (orm_of(migration.record) == migration::Orm::kSqlAlchemy && !asks_sqlalchemy_for_row_count(source)) return {};
   return has_condition(source) ? "it has a condition, which may test a row count" : "";
 }
 
@@ -278,7 +333,7 @@ Result<Recording> cut_transcript(const Transcript& run, const Transcript& idle, 
   std::vector<Entry> entries;
   for (const Sent& sent : run.statements) entries.push_back({&sent, meaning_of(sent, tool, catalog)});
   mark_routine(entries, idle);
-  TranscriptCutter cutter(tool);
+  TranscriptCutter cutter(tool, run);
   for (const Entry& entry : entries) SYZYGY_TRY(cutter.add(entry));
   return cutter.finish(complete);
 }

@@ -27,6 +27,8 @@ struct RecordedMigration {
   bool sees_row_counts = false;  // that depend on the data
   std::optional<SourceFile> source = std::nullopt;
   std::vector<SourceHash> hashes = {};  // of its own files
+  // `transactions` and its labelled reads of tables, which no digest covers. Empty if it reads none.
+  std::vector<std::vector<std::string>> with_reads = {};
 };
 
 struct Recording {

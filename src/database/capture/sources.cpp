@@ -208,6 +208,20 @@ bool has_later_revision(const SourceFile& file, const std::vector<SourceFile>& f
 
 bool has_identifier(std::string_view code, std::string_view name) { return has_whole_word(code, name, "_"); }
 
+std::set<std::string> identifiers_in(std::string_view source) {
+  constexpr unsigned char kFirstNonAscii = 0x80;
+  const auto is_in_name = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c >= kFirstNonAscii; };
+  std::set<std::string> names;
+  for (std::string_view line : code_lines(source)) {
+    while (!line.empty()) {
+      const std::string_view name(line.begin(), std::ranges::find_if_not(line, is_in_name));
+      if (!name.empty()) names.emplace(name);
+      line.remove_prefix(std::max<std::size_t>(name.size(), 1));
+    }
+  }
+  return names;
+}
+
 std::vector<std::string> ruby_statements(std::string_view source) {
   std::vector<std::string> statements;
   std::ptrdiff_t depth = 0;
@@ -236,6 +250,10 @@ bool has_condition(std::string_view source) {
     return std::ranges::any_of(kConditionWords, has_word) || std::ranges::any_of(kConditionSymbols, has_symbol) ||
            ((has_symbol("==") || has_symbol("!=")) && std::ranges::any_of(kShortCircuits, has_symbol));
   });
+}
+
+bool asks_sqlalchemy_for_row_count(std::string_view source) {
+  return source.contains("rowcount") || source.contains(".query(") || source.contains(".query.");
 }
 
 bool has_error_handler(std::string_view source) {

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,11 +44,15 @@ bool has_later_revision(const SourceFile& file, const std::vector<SourceFile>& f
 
 // Whether the name occurs, and not as a part of a longer one.
 bool has_identifier(std::string_view code, std::string_view name);
+// The names in the code and in its strings, but not in lines that are comments.
+std::set<std::string> identifiers_in(std::string_view source);
 // The lines of Ruby code, without comments, each joined with those that continue its list of arguments.
 std::vector<std::string> ruby_statements(std::string_view source);
 
 // Whether it has a branch or a loop with a condition.
 bool has_condition(std::string_view source);
+// Whether it mentions `rowcount`, or uses a Query, whose update() and delete() return that number.
+bool asks_sqlalchemy_for_row_count(std::string_view source);
 // Whether it catches errors, which may occur only in a database with rows.
 bool has_error_handler(std::string_view source);
 // How it reads the clock, a random number or the environment: "Time.now". Empty if it does not seem to.

@@ -8,8 +8,10 @@
 
 #include "capture/recording.h"
 #include "migration/source/markers.h"
+#include "migration/source/recorded_reads.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
+#include "migration/sql/edits.h"
 #include "migration/sql/white_space.h"
 
 namespace syzygy::capture {
@@ -54,6 +56,7 @@ std::optional<RecordedMigration> captured_statements(const std::string& text) {
   RecordedMigration recorded{.record = {}, .transactions = {{}}};
   std::vector<std::string>& changes = recorded.transactions.front();
   for (const migration::Statement& one : statements_of_file(text)) {
+    if (is_recorded_read(one)) continue;
     if (!analyze_statement(kCapturedDialect, one.text)
              .actions.front()
              .is<migration::op::Begin, migration::op::Commit>())
@@ -67,6 +70,14 @@ std::optional<RecordedMigration> captured_statements(const std::string& text) {
     changes.erase(changes.begin());
   }
   return recorded;
+}
+
+std::vector<std::string> shapes_of_reads(const std::string& text) {
+  std::vector<std::string> shapes;
+  for (const migration::Statement& statement : statements_of_file(text)) {
+    if (is_recorded_read(statement)) shapes.push_back(migration::without_constants(statement.text));
+  }
+  return shapes;
 }
 
 std::string with_new_binding(const std::string& old, const std::string& captured) {
@@ -106,14 +117,21 @@ std::string tool_id_of(const migration::SourceFile& file) {
 }
 
 std::optional<std::string> successor_of(const migration::SourceFile& old, const std::string& captured) {
-  if (script_in(old.text).captured.digest == script_in(captured).captured.digest)
-    return with_new_binding(old.text, captured);
+  const migration::Captured before = script_in(old.text).captured;
+  const migration::Captured now = script_in(captured).captured;
   const auto statements = captured_statements(old.text);
+  const bool has_other_reads =
+      statements && before.tool_reason && shapes_of_reads(old.text) != shapes_of_reads(captured);
+  if (before.digest == now.digest && !has_other_reads) return with_new_binding(old.text, captured);
   if (!statements) return std::nullopt;
   // If the old file was captured as plain SQL, its tool marker is the author's.
-  const bool keeps_tool =
-      digest_of(*statements) == script_in(old.text).captured.digest && !script_in(captured).captured.tool_reason;
-  return (keeps_tool ? lines_where(old.text, is_tool_marker) : "") + with_old_comments(old.text, captured);
+  const bool keeps_tool = digest_of(*statements) == before.digest && !now.tool_reason;
+  std::string text = with_old_comments(old.text, captured);
+  if (keeps_tool) return lines_where(old.text, is_tool_marker) + text;
+  if (!before.tool_reason || now.tool_reason) return text;
+  // Only the program needed that marker, which would now answer the questions of `split`.
+  return lines_where(text,
+                     [](std::string_view line) { return migration::trimmed(line) != "-- syzygy:stage pre_deploy"; });
 }
 
 }  // namespace syzygy::capture
