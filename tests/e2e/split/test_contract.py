@@ -99,10 +99,10 @@ class FillTest(ContractTest):
         self.execute("UPDATE items SET cents = 1; UPDATE items SET price = 7 WHERE id = 1")
         self.assertEqual(self.finish("cents"), [700, 1])
 
-    def test_a_remaining_input_does_not_overwrite_new_code(self):
+    def test_a_remaining_input_that_is_followed_overwrites_new_code(self):
         self.pre_deploy(CENTS, base=PRICES)
         self.execute("UPDATE items SET cents = 1 WHERE id = 1; UPDATE items SET price = 7")
-        self.assertEqual(self.finish("cents"), [1, 700])
+        self.assertEqual(self.finish("cents"), [700, 700])
 
     def test_old_code_may_write_back_every_column_that_it_read(self):
         self.pre_deploy(CENTS, base=PRICES)
@@ -161,8 +161,7 @@ class StrictTest(ContractTest):
         return split.err
 
     def test_each_assignment_follows_old_code(self):
-        notes = self.ship("ALTER TABLE items ADD label text, ADD twice int;\nUPDATE items SET label = upper(code), twice = qty * 2;\n")
-        self.assertIn("column label of a row, old code's changes to code do not reach it", notes)
+        self.ship("ALTER TABLE items ADD label text, ADD twice int;\nUPDATE items SET label = upper(code), twice = qty * 2;\n")
         self.execute("UPDATE items SET code = 'z', qty = 4 WHERE id = 1; INSERT INTO items (id, qty, code) VALUES (3, 5, 'c')")
         self.assertEqual(self.finish("label || twice"), ["Z8", "B40", "C10"])
 

@@ -38,7 +38,7 @@ class FillTest(StepsTest):
 
 class InputThatStaysTest(FillTest):
     def test_each_answer_computes_the_writes_that_it_names(self):
-        for answer, expected in (("follow", [11, 7, 31, None]), ("once", [10, 7, 30, None]), ("existing", [10, 7, None, None])):
+        for answer, expected in (("follow", [11, 21, 31, 41]), ("once", [10, 7, 30, None]), ("existing", [10, 7, None, None])):
             with self.subTest(answer):
                 project = self.between_stages(PUBLISHED, "--fill", f"published={answer}")
                 self.ends(0, project.run("check", "--base", "main", "--strict"))
@@ -48,6 +48,20 @@ class InputThatStaysTest(FillTest):
                 project.sql("UPDATE posts SET edited = edited + 1")
                 project.sql("UPDATE posts SET a = 0")
                 self.assertEqual(self.finally_holds(project, "published"), expected)
+
+    def test_follow_keeps_a_written_value_only_until_an_input_changes(self):
+        project = self.between_stages(PUBLISHED, "--fill", "follow")
+        project.sql("UPDATE posts SET edited = 50, published = 7")
+        project.sql("UPDATE posts SET a = 0, edited = 50, published = 7 WHERE id = 1")  # as an ORM saves a whole row
+        project.sql("UPDATE posts SET a = 0, edited = 51, published = 7 WHERE id = 2")
+        self.assertEqual(self.finally_holds(project, "published"), [7, 51])
+
+    def test_follow_does_not_recompute_from_a_dropped_input_that_new_code_has_left_out(self):
+        change = "ALTER TABLE posts ADD total int;\nUPDATE posts SET total = a * b;\nALTER TABLE posts DROP a;\n"
+        project = self.between_stages(ONE_WAY + change, "--fill", "follow")
+        project.sql("INSERT INTO posts (id, b, total) VALUES (3, 3, 9)")
+        project.sql("UPDATE posts SET b = 4")
+        self.assertEqual(self.finally_holds(project, "total"), [4, 8, 9])
 
     def test_it_offers_only_the_answers_that_work(self):
         project = self.started(base=POSTS)

@@ -35,7 +35,7 @@ class FillTest(SplitFilesTest):
         self.finish(["X", "B", "C", "D"])
 
     def test_values_of_new_code_are_kept(self) -> None:
-        self.split(FILL)
+        self.split(FILL, "--fill", "once")
         self.migrate("--pre-deploy")
         self.execute("UPDATE items SET label = 'updated' WHERE id = 1")
         self.execute("UPDATE items SET label = 'B', code = 'x' WHERE id = 2")  # the value that it already has
@@ -43,7 +43,7 @@ class FillTest(SplitFilesTest):
         self.execute("INSERT INTO items (id, code) VALUES (5, 'e')")
         self.execute("INSERT INTO items (id, label) VALUES (5, 'upserted') ON CONFLICT (id) DO UPDATE SET label = excluded.label")
         self.execute("UPDATE items SET code = 'later'")
-        self.finish(["updated", "B", "inserted", "LATER", "upserted"])
+        self.finish(["updated", "B", "inserted", "D", "upserted"])
 
     def test_new_code_never_reads_null_after_a_constant_fill(self) -> None:
         self.split(FILL.replace("upper(code)", "'none'"))

@@ -48,18 +48,13 @@ def after_old_write(change: Change, before: Rows, after: Rows, migrated: Rows, c
             continue
         changed = _changed(old_before[key], old_after[key], old_after[key])
         taken = {change.renamed.get(column, column) for column in changed}
-        taken |= {fill.column for fill in change.fills if changed & {*fill.inputs} and _follows(fill, old_before[key], kept[key])}
+        taken |= {fill.column for fill in change.fills if changed & {*fill.inputs}}
         row.update({column: value for column, value in kept[key].items() if column not in taken})
     return expected
 
 
 def _is_current(fill: Fill, inputs: Row, row: Row) -> bool:
     return row[fill.column] == fill.value(inputs)
-
-
-def _follows(fill: Fill, inputs: Row, row: Row) -> bool:
-    """A value that new code chose stays, unless the drop would then destroy old code's write."""
-    return _is_current(fill, inputs, row) or bool(fill.dropped)
 
 
 def must_be_rejected(change: Change, before: Rows, after: Rows, current: Rows) -> bool:
@@ -84,7 +79,8 @@ def after_new_write(change: Change, written: Collection[str], before: Rows, afte
             _adopt_volatile(row, actual[key], change.volatile.keys() - set(written))
         for fill in change.fills:
             if key in previous:
-                may_follow = row[fill.column] == previous[key][fill.column] and _is_current(fill, previous_inputs[key], row)
+                is_due = _is_current(fill, previous_inputs[key], row) or bool(_changed(previous_inputs[key], actual[key], fill.inputs))
+                may_follow = row[fill.column] == previous[key][fill.column] and is_due
             else:
                 may_follow = fill.column not in written
             if may_follow and _is_current(fill, actual[key], actual[key]):

@@ -33,6 +33,9 @@ struct Derivation {
   bool reads_clock = false;
   bool not_null = false;
   bool has_default = false;
+  // A change of an input that stays also replaces a value that the application has written. With dropped inputs it
+  // must not, because those are out of date or NULL in such a row.
+  bool always_follows = false;
 
   // Whether a computed value may come to differ from the expression.
   [[nodiscard]] bool keeps_values() const { return mode != FillMode::kFollow || reads_clock; }
@@ -74,7 +77,7 @@ std::string decide_on_insert(const Derivation& derivation) {
   return sql + ";\n";
 }
 
-// Whether an UPDATE that changes no dropped input, and does not name the column, computes it.
+// Whether the state of its row makes an UPDATE compute the column, if it does not name that.
 std::string is_due(const Derivation& derivation) {
   const std::string state = "OLD." + derivation.state;
   if (!derivation.keeps_values()) return state + " IS DISTINCT FROM 'w'";
@@ -83,10 +86,10 @@ std::string is_due(const Derivation& derivation) {
 }
 
 std::string decide_on_update(const Derivation& derivation) {
+  const std::vector<std::string>& decisive = derivation.always_follows ? derivation.staying : derivation.dropped;
   std::string sql = fmt::format("    syzygy_follows := NOT {0}\n      AND (NEW.{1} IS DISTINCT FROM 'n' AND {3}{2});\n",
                                 differs_sql("NEW." + derivation.column, "OLD." + derivation.column), derivation.state,
-                                derivation.dropped.empty() ? "" : " OR " + changed_inputs(derivation.dropped, " OR "),
-                                is_due(derivation));
+                                decisive.empty() ? "" : " OR " + changed_inputs(decisive, " OR "), is_due(derivation));
   if (derivation.dropped.size() < 2) return sql;
   const std::string inputs = fmt::format("{}", fmt::join(derivation.dropped, ", "));
   return sql + reject_write_sql(fmt::format("syzygy_follows AND OLD.{} = 'w' AND NOT ({})", derivation.state,
@@ -155,7 +158,11 @@ Derivation derivation_of(const Context& context, const Added& added, const std::
     const KnownColumn* known = context.schema.column(table, input);
     if (known != nullptr && !known->has_default) derivation.witnesses.push_back(field_name(input));
   }
-  if (!staying.names.empty() && staying.mode == FillMode::kFollow) {
+  const bool follows_staying = !staying.names.empty() && staying.mode == FillMode::kFollow;
+  // The steps of 0.5.0 keep every written value. They may have run, so they must keep their text.
+  const bool has_released_trigger = context.options.has_written(decide_on_update(derivation));
+  derivation.always_follows = follows_staying && derivation.dropped.empty() && !has_released_trigger;
+  if (follows_staying && !derivation.always_follows) {
     context.note(fmt::format("once new code has written column {} of a row, old code's changes to {} do not reach it",
                              name, fmt::join(staying.names, ", ")));
   }
@@ -255,8 +262,8 @@ Result<StayingInputs> ask_about_inputs(const Context& context, const ComputedCol
 
   const std::string inputs = join_text(staying, " or ");
   std::vector fixes{split_fix(fmt::format("if {0} is always derived from {1}, compute {0} again whenever {1} changes, "
-                                          "which overwrites any other value that new code has stored",
-                                          added.part, inputs),
+                                          "which overwrites any other value that new code has stored{2}",
+                                          added.part, inputs, has_others ? " (only with --reverse)" : ""),
                               fill_flag(added.part, FillMode::kFollow)),
                     split_fix(fmt::format("if {1} only gives {0} its first value, fill the existing rows and each row "
                                           "that is inserted without {0}; {0} then misses later changes of {1}",
