@@ -169,6 +169,8 @@ bool holds_every_value(const Type& from, const Type& to) {
   const Rank a = rank(from.name);
   const Rank b = rank(to.name);
   if (a.kind != 0 && a.kind == b.kind) return a.width <= b.width && !(to.name == "numeric" && to.first);
+  if (to.name == "float4") return from.name == "int2";
+  if (to.name == "float8") return from.name == "int2" || from.name == "int4";
   if (is_text(to.name))
     return !to.first || from.name == "cidr" || (from.name == "bpchar" && grows(from.first, to.first));
   return (from.name == "json" && to.name == "jsonb") || (from.name == "jsonb" && to.name == "json");

@@ -486,6 +486,8 @@ class Classifier {
         const std::string from = " from " + known->type;
         return change.narrows ? post(what + from + ", which narrows it") : pre(what + from + ", which widens it");
       }
+      if (!change.narrows && changed.type.starts_with("float"))
+        return ambiguous(what + ", and it is not known whether old code works with floating-point numbers");
       if (std::ranges::find(kWide, changed.type) != kWide.end()) {
         return ambiguous(what + " from " + known->type +
                          ", and it is not known whether old code can read and compare it");

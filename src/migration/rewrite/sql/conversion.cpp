@@ -106,7 +106,10 @@ class ConversionAnalyzer {
     const KnownColumn* known = schema_.column(table_, name);
     if (known == nullptr || known->type.empty() || schema_.stored_as(type) != type) return false;
     const bool is_lenient = is_one_of(type_named(type).name, {"int4", "int8", "numeric", "float8", "text"});
-    return known->type == type || (is_lenient && !type_change(schema_, known->type, type).narrows);
+    const TypeChange change = type_change(schema_, known->type, type);
+    // An integer fits too, but released steps have a handler for it, and must keep their text.
+    if (type_named(type).name == "float8" && !change.alike) return false;
+    return known->type == type || (is_lenient && !change.narrows);
   }
 
   void cast(TypeGroup from, TypeGroup to) {

@@ -97,6 +97,7 @@ constexpr auto kRewordedFindings = std::to_array<Rewording>({
      "run it with syzygy exec",
      ", and Syzygy applies SQL to PostgreSQL and SQLite. Let the tool that these files are for run them, once for all "
      "clusters, under syzygy exec"},
+    {"old code works with floating-point numbers", "that holds every value that old code writes"},
     {"LOGGED rewrites ", "LOGGED writes "},
 });
 
