@@ -105,6 +105,7 @@ struct Config {
   int steps_format = 1;  // only in syzygy.toml: the migration::StepsFormat that `split` writes
 
   std::vector<std::string> repeatable;  // [FILE=]run or [FILE=]skip; see pending/repeatables.h
+  bool application_given = false;       // then `dropped` sees only its copies
 };
 
 struct MigrateOptions {

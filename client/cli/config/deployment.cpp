@@ -112,6 +112,8 @@ std::string resolve_deployment(const Flags& flags, Settings& s, Arguments& argum
   if (auto* run = std::get_if<RunArgs>(&arguments)) {
     run->start_within_given = flags.origin("--start-within") != Origin::kDefault;
   }
+  if (std::holds_alternative<DroppedArgs>(arguments))
+    s.application_given = flags.origin("--application") != Origin::kDefault;
   auto* const args = std::get_if<MigrateArgs>(&arguments);
   if (args == nullptr && !std::holds_alternative<ExecArgs>(arguments)) return {};
   s.vote_for_given = flags.origin("--vote-for") != Origin::kDefault;

@@ -190,6 +190,7 @@ std::optional<Copy> read_description(std::string_view json, std::string_view oid
   copy.rows = static_cast<std::uint64_t>(fields.number("rows"));
   copy.copied_at = Instant{fields.number("copied_at") * 1000};
   copy.expires_at = Instant{fields.number("expires_at") * 1000};
+  copy.is_awaited = static_cast<bool>(fields.object("awaited"));
   if (fields.flag("restored")) copy.state = Copy::State::kRestored;
   if (const DescriptionFields mark = fields.object("restore")) {
     copy.state = Copy::State::kRestoring;

@@ -148,6 +148,7 @@ struct Copy {
   std::vector<KeptMove> moves;
   std::vector<std::string> casts;  // the types that the lost column was converted through, if that was all
   std::vector<KeptDefinition> dependent_policies;  // of other tables; 0.4.0 did not record them either
+  bool is_awaited = false;                         // a Django release has taken back what it holds
 
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;

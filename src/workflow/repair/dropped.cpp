@@ -29,6 +29,14 @@ Attempt<dropped::CopySession> open_copies(const Context& context) {
   return from_copies(context, dropped::CopySession::open(context.config.database, target_options(context)));
 }
 
+// Tenants have tables of the same names, so a name alone could select another one's copy.
+Attempt<std::vector<dropped::Copy>> copies_in_scope(const Context& context, dropped::CopySession& session) {
+  auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
+  if (context.config.application_given)
+    std::erase_if(copies, [&](const dropped::Copy& copy) { return copy.application != context.config.application; });
+  return copies;
+}
+
 std::string forecast_text(const dropped::RestoreForecast& forecast, bool is_column, bool dry_run) {
   std::string text = fmt::format("{}: {} {} be restored", escape_controls(forecast.destination),
                                  quantity(forecast.changed, is_column ? "value" : "row"), dry_run ? "would" : "will");
@@ -103,6 +111,10 @@ void diagnose_states(const Config& config, const std::vector<dropped::Copy>& cop
     if (copy.state == dropped::Copy::State::kLost) {
       found.findings.push_back({name, false, "it is unlogged, and a crash or a failover has emptied it",
                                 command(migration::suggested::kDroppedPurge, copy)});
+    } else if (copy.is_awaited && copy.state == dropped::Copy::State::kKept) {
+      found.cautions.push_back(
+          {name, true, "a Django release has taken this back, so the copy stays until it is restored or purged",
+           command(migration::suggested::kDroppedRestore, copy) + " --into-existing"});
     } else if (copy.restore) {
       std::string resume = command(migration::suggested::kDroppedRestore, copy);
       if (!copy.restore->column.empty() && copy.only_column() == nullptr) {
@@ -120,12 +132,12 @@ void diagnose_states(const Config& config, const std::vector<dropped::Copy>& cop
 
 Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context) {
   auto session = SYZYGY_TRY(open_copies(context));
-  return from_copies(context, dropped::list_copies(session));
+  return copies_in_scope(context, session);
 }
 
 Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOptions& options) {
   auto session = SYZYGY_TRY(open_copies(context));
-  const auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
+  const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
   const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kRestore)));
   const dropped::RestoreObserver observer{
       .on_forecast =
@@ -150,7 +162,7 @@ Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOpti
 
 Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions& options) {
   auto session = SYZYGY_TRY(open_copies(context));
-  const auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
+  const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
   const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kPurge)));
   SYZYGY_TRY(from_copies(context, dropped::purge(session, *chosen.copy)));
   PurgeReport report{*chosen.copy, {}};
@@ -169,8 +181,11 @@ CopyFindings diagnose_copies(const Context& context) {
   const auto copies = session ? dropped::list_copies(*session) : std::unexpected(session.error());
   if (!copies) return found;
   if (config.keep_dropped.count() == 0) {
-    found.cautions.push_back({"dropped data", true, "no copies are kept, so a drop cannot be undone",
-                              "write keep_dropped = \"7d\" in syzygy.toml, once every region has this version"});
+    found.cautions.push_back(
+        {"dropped data", true,
+         copies->empty() ? "no copies are kept, so a drop cannot be undone"
+                         : fmt::format("this configuration keeps no new copies; there are {} now", copies->size()),
+         "write keep_dropped = \"7d\" in syzygy.toml, once every region has this version"});
   } else {
     std::uint64_t bytes = 0;
     for (const dropped::Copy& copy : *copies) bytes += copy.bytes;

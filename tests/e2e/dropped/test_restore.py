@@ -1,9 +1,12 @@
 """`syzygy dropped restore` brings values back to the rows that had them, or refuses."""
 
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
 
+from ..support.locks import wait_until_blocked_by
+from ..support.repository import advice
 from .case import DROP_FAX, FAXES, POST, REFUSED, USERS, DroppedTest
 
 MANY = "INSERT INTO users (name, fax) SELECT n, n FROM generate_series(4, 3000) n;\n"
@@ -79,6 +82,42 @@ class Columns(DroppedTest):
         self.restore("users.fax", "--into-existing", "--as", "a")
         self.assertEqual(self.faxes("a"), [(1, "111"), (2, ""), (3, "333")])
         self.assertEqual(self.sql("SELECT DISTINCT b FROM users"), [(self.owner,)])
+
+    def test_a_newer_row_that_moves_during_the_restore_gets_the_default(self):
+        self.migrate("CREATE TABLE users (id int PRIMARY KEY, visits int, fax text NOT NULL); INSERT INTO users VALUES (1, 0, '111');")
+        self.migrate(DROP_FAX)
+        self.sql("INSERT INTO users SELECT generate_series(2, 500); ALTER TABLE users ADD fax text, ALTER fax SET DEFAULT 'none'")
+        with ThreadPoolExecutor() as pool, psycopg.connect(self.app.env["DATABASE_URL"]) as writer:
+            writer.execute("UPDATE users SET visits = 0 WHERE id = 2")
+            restore = pool.submit(self.restore, "users.fax", "--into-existing")
+            wait_until_blocked_by(writer)
+            writer.execute("DO $$ BEGIN FOR n IN 1..1000 LOOP UPDATE users SET visits = n WHERE id = 2; END LOOP; END $$")
+        restore.result()
+        self.assertEqual(self.sql("SELECT id FROM users WHERE fax IS NULL"), [])
+
+    def test_an_application_reaches_only_its_own_copies(self):
+        self.migrate(USERS, "--app", "acme")
+        self.migrate(DROP_FAX, "--app", "acme")
+        for other in ("birch", "default"):
+            self.assertEqual(self.app.json("dropped", "--app", other)["copies"], [])
+            for command in ("purge", "restore"):
+                self.ends(REFUSED, self.run_cli("dropped", command, "users.fax", "--app", other))
+        self.assertEqual(self.states(), ["kept"])
+        self.restore("users.fax", "--app", "acme")
+        self.assertEqual(self.faxes(), FAXES)
+
+    def test_doctor_names_a_copy_that_django_has_taken_back(self):
+        self.migrate(USERS)
+        self.migrate(DROP_FAX)
+        copy = f'syzygy_dropped."{self.copies()[0]["copy"]}"'
+        [(description,)] = self.sql(f"SELECT obj_description('{copy}'::regclass)")
+        awaited = description.replace("{", '{"awaited": {}, ', 1)
+        self.sql(f"COMMENT ON TABLE {copy} IS $${awaited}$$; ALTER TABLE users ADD fax text")
+        self.configure()
+        doctor = ("doctor", "--database", self.app.env["DATABASE_URL"])
+        self.ends(0, self.app.shell(advice(self.run_cli(*doctor), "syzygy dropped restore")))
+        self.assertEqual(self.faxes(), FAXES)
+        self.assertNotIn("taken this back", self.run_cli(*doctor).out)
 
     def test_what_a_default_has_filled_is_overwritten_with_consent(self):
         self.migrate(USERS)
