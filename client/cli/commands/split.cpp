@@ -204,8 +204,9 @@ Exit split_branch(const Context& given, SplitArgs args) {
 Attempt<void> choose_directory(const SplitArgs& args, Settings& settings) {
   if (args.file.empty() && args.since.empty()) {
     return exit_with(kExitUsage,
-                     "no migration file given; for example: syzygy split migrations/0007_drop_email.sql. To prepare a "
-                     "whole branch, add steps_files = true to syzygy.toml, or pass --since origin/main");
+                     "no migration file given. To let split write steps beside the migrations of a branch, run syzygy "
+                     "init, or add steps_files = true to an existing syzygy.toml. To replace a migration with several "
+                     "files instead, pass that file, or --since origin/main");
   }
   const fs::path file(args.file);
   std::error_code error;
