@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,12 @@ using Definition = migration::UsedDefinition;
 struct ReplicaLag {
   Duration longest{0};
   std::string unreadable = {};  // why it is unknown for some or all standbys
+};
+
+// Two statements of one transaction. The second gets a new snapshot, which has what the rows' writers have committed.
+struct RowLocking {
+  std::string statement;  // locks the rows
+  std::string is_locked;  // a condition for the second one, which excludes the rows that have appeared since
 };
 
 class Backfilling {
@@ -51,6 +58,11 @@ class Backfilling {
   [[nodiscard]] virtual std::string literal_of(const std::string& column) const = 0;
   // The UPDATE, made to fail if it stores a row for which `range` is false. Needed only after Trigger::changes_row.
   [[nodiscard]] virtual std::string confined(const std::string& update, const std::string& range) const = 0;
+  // `rows` is "TABLE AS ALIAS WHERE ...", and `key` has its qualified columns. Nullopt if there is only one writer.
+  [[nodiscard]] virtual std::optional<RowLocking> row_locking(const std::string& /*rows*/,
+                                                              const std::string& /*key*/) const {
+    return std::nullopt;
+  }
 
   virtual Sql<ReplicaLag> replica_lag() = 0;
   // A SELECT that a user wrote. PostgreSQL runs it read-only and with a time limit.

@@ -11,6 +11,8 @@ std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect,
   for (std::size_t i = 0; i < tokens.size(); ++i) {
     if (tokens[i].is("BACKGROUND") && !marker.background) {
       marker.background = true;
+    } else if (tokens[i].is("LOCKED") && !marker.locked) {
+      marker.locked = true;
     } else if (tokens[i].is("BY") && marker.by.empty() && tokens[i + 1].text == "=" && tokens.is_name(i + 2)) {
       do {
         i += 2;
@@ -18,9 +20,12 @@ std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect,
       } while (tokens[i + 1].text == "," && tokens.is_name(i + 2));
     } else {
       return std::unexpected("-- syzygy:backfill does not accept \"" + ascii_excerpt(options.substr(tokens[i].offset)) +
-                             "\"; its options are background and by=COLUMN,..., each at most once");
+                             "\"; its options are background, locked and by=COLUMN,..., each at most once");
     }
   }
+  // A worker of an earlier version would run the queued statement without the locks.
+  if (marker.background && marker.locked)
+    return std::unexpected("-- syzygy:backfill cannot be both background and locked; remove one of the options");
   return marker;
 }
 

@@ -1,4 +1,4 @@
-// backfill_marker.h - the options of `-- syzygy:backfill [background] [by=COLUMN,...]`. Pure.
+// backfill_marker.h - the options of `-- syzygy:backfill [background | locked] [by=COLUMN,...]`. Pure.
 #pragma once
 
 #include <expected>
@@ -13,6 +13,7 @@ namespace syzygy::migration {
 struct BackfillMarker {
   bool background = false;           // a round only queues it
   std::vector<std::string> by = {};  // the columns of the key to follow; empty: Syzygy chooses one
+  bool locked = false;  // each batch first locks its rows, so that it sees what their writers commit to other tables
 
   friend bool operator==(const BackfillMarker&, const BackfillMarker&) = default;
 };

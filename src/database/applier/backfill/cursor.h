@@ -19,6 +19,7 @@ struct Batch {
   std::uint64_t total = 0;
   bool waits_long = false;                          // for a locked row, because a smaller batch would be no better
   std::optional<Duration> time_max = std::nullopt;  // for its statement; set by the loop
+  std::string locking_sql = {};                     // runs before `sql`, if it is given
 };
 
 class BackfillCursor {

@@ -69,6 +69,7 @@ class KeyCursor final : public BackfillCursor {
         statement_(std::move(statement)),
         record_(std::move(record)),
         confines_(keyed.confines),
+        locks_rows_(keyed.locks_rows),
         bounding_type_(keyed.bounding_type),
         joined_(bounding_type_.empty() ? std::vector<migration::ColumnPath>()
                                        : migration::equated_columns(statement_.within("true"), keyed.key.front())),
@@ -100,7 +101,12 @@ class KeyCursor final : public BackfillCursor {
     const bool full = !end.empty();
     const std::string range =
         migration::key_range(key_columns(record_.key, statement_.qualifier), after, full ? end : last);
-    const std::string sql = statement_.within(range + joined_range(after, full ? end : last));
+    std::string rows = range + joined_range(after, full ? end : last);
+    if (const std::optional<db::RowLocking> locking = locking_of(range)) {
+      batch.locking_sql = locking->statement;
+      rows += " AND " + locking->is_locked;
+    }
+    const std::string sql = statement_.within(rows);
     batch.sql = confines_ ? backfilling.confined(sql, range) : sql;
     batch.position = full ? migration::join_key(end) : record_.last_key;
     // The rows of the last batch are not counted.
@@ -117,6 +123,7 @@ class KeyCursor final : public BackfillCursor {
   db::Sql<void> submit(const Batch& batch, std::size_t index, const db::RunOptions& waits) override {
     const bool by_index = record_.key.size() > 1 || statement_.references.read.empty();
     auto done = db_.backfilling().apply_settings(record_.settings, by_index);
+    if (done && !batch.locking_sql.empty()) done = db_.submit({batch.locking_sql, index}, waits);
     return done ? db_.submit({batch.sql, index}, waits) : done;
   }
 
@@ -127,6 +134,13 @@ class KeyCursor final : public BackfillCursor {
   }
 
  private:
+  [[nodiscard]] std::optional<db::RowLocking> locking_of(const std::string& range) const {
+    if (!locks_rows_) return std::nullopt;
+    const std::string& alias = statement_.qualifier;
+    return db_.backfilling().row_locking(fmt::format("{} AS {} WHERE {}", from_clause(statement_), alias, range),
+                                         migration::join_key(key_columns(record_.key, alias)));
+  }
+
   // The planner does not carry a range across a join. With its own bounds, a joined table or a subquery with GROUP BY
   // is read only for this batch. They are inclusive, so that a conversion which rounds excludes no row.
   [[nodiscard]] std::string joined_range(const migration::KeyValues& after, const migration::KeyValues& last) const {
@@ -144,6 +158,7 @@ class KeyCursor final : public BackfillCursor {
   migration::BatchedStatement statement_;
   history::BackfillRecord record_;
   bool confines_;
+  bool locks_rows_;
   std::string bounding_type_;
   std::vector<migration::ColumnPath> joined_;  // the columns that equal the key's first
   std::uint64_t rows_max_;

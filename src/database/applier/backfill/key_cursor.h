@@ -20,6 +20,7 @@ struct KeyedTable {
   std::string triggers = {};       // the application's that fire for every row
   bool confines = false;           // a trigger could move a row out of its batch
   std::string bounding_type = {};  // of the key's first column; see TableFacts::bounding_types
+  bool locks_rows = false;         // see BackfillMarker::locked
 };
 
 // Checks the statement against the database as it is now. The inner error says why it cannot run in batches, and what

@@ -4,6 +4,8 @@
 
 #include "applier/progress.h"
 #include "applier/row_access.h"
+#include "history/undo_record.h"
+#include "migration/source/steps_file.h"
 
 namespace syzygy::applier {
 
@@ -34,7 +36,11 @@ ApplyResult KeyedBackfillOperation::apply() {
 
   record_.background = step_.backfill->background;
   if (record_.background) record_.incarnation = {};
-  const auto mark = [&] { return ledger_.write_keyed_backfill(step_.step, record_.background); };
+  const auto mark = [&]() -> db::Sql<void> {
+    // Otherwise `abandon` would forget the cursor, and the next run would change the same rows again.
+    if (const auto undo = history::undo_entry(context_.run, step_.step)) SYZYGY_TRY(ledger_.write_audit(*undo));
+    return ledger_.write_keyed_backfill(step_.step, record_.background);
+  };
   if (auto ended = run_.begin(from_start, [] { return db::Sql<void>{}; }, mark)) return std::move(*ended);
   if (auto ended = run_.read_with_retries([&] { return reread(); })) return std::move(*ended);
   if (record_.background) {
@@ -65,6 +71,7 @@ db::Sql<void> KeyedBackfillOperation::inspect(const migration::BatchedStatement&
   table = SYZYGY_TRY(
       inspect_backfill(backfilling, record_.settings, statement, from_start ? step_.backfill->by : earlier_->key));
   if (!table) return {};
+  table->locks_rows = step_.backfill->locked;
   record_.key = table->key;
   if (from_start) return measure_backfill(backfilling, statement, record_);
   record_.last_key = earlier_->last_key;
@@ -97,7 +104,13 @@ ApplyResult KeyedBackfillOperation::record_empty() {
 }
 
 StepFailed KeyedBackfillOperation::refuse(const std::string& why) const {
-  return run_.fail("this statement cannot run as a backfill: " + why + ". This run has changed no row.");
+  std::string message = "this statement cannot run as a backfill: " + why + ". This run has changed no row.";
+  if (step_.file.ends_with(migration::kStepsExtension)) {
+    message +=
+        "\nsyzygy split wrote the marker. To run the statement whole, add -- syzygy:ignore update-everything because "
+        "REASON above it in the migration, and split the migration again.";
+  }
+  return run_.fail(message);
 }
 
 }  // namespace syzygy::applier

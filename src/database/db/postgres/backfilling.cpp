@@ -260,6 +260,18 @@ std::string PostgresBackfilling::confined(const std::string& update, const std::
       update, range);
 }
 
+// FOR UPDATE would also block the insert of a child row, and can deadlock with it. The keys stay on the server, so that
+// no reply is awaited while the rows are locked.
+std::optional<RowLocking> PostgresBackfilling::row_locking(const std::string& rows, const std::string& key) const {
+  return RowLocking{
+      .statement = fmt::format("SELECT pg_catalog.set_config('syzygy.locked', coalesce(pg_catalog.json_object_agg(key, "
+                               "1)::text, '{{}}'), true) "
+                               "IS NULL FROM (SELECT ROW({})::text AS key FROM {} FOR NO KEY UPDATE) AS locked",
+                               key, rows),
+      .is_locked = fmt::format(
+          "pg_catalog.jsonb_exists((SELECT pg_catalog.current_setting('syzygy.locked')::jsonb), ROW({})::text)", key)};
+}
+
 Sql<ReplicaLag> PostgresBackfilling::replica_lag() {
   const auto rows = SYZYGY_TRY(db_.query(kLagQuery));
   const Row& row = rows.front();

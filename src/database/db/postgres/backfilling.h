@@ -22,6 +22,7 @@ class PostgresBackfilling final : public Backfilling {
   Sql<std::uint64_t> estimate_rows(const std::string& settings, const std::string& from) override;
   [[nodiscard]] std::string literal_of(const std::string& column) const override;
   [[nodiscard]] std::string confined(const std::string& update, const std::string& range) const override;
+  [[nodiscard]] std::optional<RowLocking> row_locking(const std::string& rows, const std::string& key) const override;
   Sql<ReplicaLag> replica_lag() override;
   Sql<Rows> ask(const std::string& query) override;
   Sql<void> copy_privileges(const std::string& from, const std::string& to) override;
