@@ -532,6 +532,12 @@ struct EarlierCopy {
       EXPECT_THAT(under_trigger({post(sql)}), HasSubstr("trigger copy passes that change on")) << sql;
     }
   }
+  void expect_question_only_under_trigger(const Files& statements) const {
+    for (const std::string& sql : statements) {
+      EXPECT_EQ(asked({post(sql)}, {pre(fill)}), "") << sql;
+      EXPECT_THAT(under_trigger({post(sql)}), HasSubstr("trigger copy passes that change on")) << sql;
+    }
+  }
   void expect_none(const Files& statements) const {
     for (const std::string& sql : statements)
       EXPECT_EQ(asked({post(sql)}, {pre(fill)}) + under_trigger({post(sql)}), "") << sql;
@@ -543,9 +549,10 @@ TEST(DropRule, ClearingTheSourceOfAnEarlierCopyCountsAsADrop) {
   EarlierCopy{}.expect_questions({"UPDATE users SET fax = ''", clear + "fax IS NOT NULL", clear + "fax <> ''",
                                   clear + "fax != ''", clear + "id >= 1", clear + "phone IS NOT NULL",
                                   clear + "phone = fax", clear + "1 = 1"});
-  EarlierCopy{}.expect_none({"UPDATE users SET fax = trim(fax)", "UPDATE users SET active = false", clear + "id = 1",
-                             clear + "id IN (1, 2)", clear + "fax = ''", clear + "fax LIKE '0%'", clear + "active",
-                             "UPDATE users SET fax = '' WHERE fax IS NULL", "TRUNCATE users"});
+  EarlierCopy{}.expect_none({"UPDATE users SET fax = trim(fax)", "UPDATE users SET active = false", "TRUNCATE users"});
+  EarlierCopy{}.expect_question_only_under_trigger({clear + "id = 1", clear + "id IN (1, 2)", clear + "fax = ''",
+                                                    clear + "fax LIKE '0%'", clear + "active",
+                                                    "UPDATE users SET fax = '' WHERE fax IS NULL"});
   EXPECT_THAT(asked({post("ALTER TABLE users ALTER fax TYPE int USING NULL")}, {pre(EarlierCopy{}.fill)}),
               HasSubstr("copied it to column phone"));
 }
@@ -555,8 +562,9 @@ TEST(DropRule, DeletingTheRowsOfAnEarlierCopyCountsAsADrop) {
                          "DELETE FROM contacts WHERE id = OLD.id;"};
   const std::string from = "DELETE FROM notes ";
   copy.expect_questions({from, from + "WHERE body IS NOT NULL", from + "WHERE id IN (SELECT id FROM contacts)"});
-  copy.expect_none({from + "WHERE body = ''", from + "WHERE body < '2020'", from + "USING users WHERE users.active",
-                    from + "WHERE id NOT IN (SELECT id FROM users)"});
+  copy.expect_question_only_under_trigger({from + "WHERE body = ''", from + "WHERE body < '2020'",
+                                           from + "USING users WHERE users.active",
+                                           from + "WHERE id NOT IN (SELECT id FROM users)"});
   EXPECT_THAT(asked({post("TRUNCATE notes")}, {pre(copy.fill)}), HasSubstr("copied it to table contacts"));
 }
 
@@ -566,8 +574,8 @@ TEST(DropRule, RemovingTheJsonKeyOfAnEarlierCopyCountsAsADrop) {
   copy.expect_questions({set + "meta - 'tel'", set + "meta #- '{tel}' WHERE users.meta->>'tel' IS NOT NULL",
                          set + "meta - ARRAY['fax', 'tel'] WHERE meta ? 'tel'",
                          set + "jsonb_set(meta, '{tel}', 'null')", set + "'{}' WHERE meta <> '{}'"});
-  copy.expect_none(
-      {set + "meta - 'tel' WHERE id = 1", set + "meta - 'theme' WHERE meta->>'tel' IS NOT NULL", set + "meta || '{}'"});
+  copy.expect_question_only_under_trigger({set + "meta - 'tel' WHERE id = 1"});
+  copy.expect_none({set + "meta - 'theme' WHERE meta->>'tel' IS NOT NULL", set + "meta || '{}'"});
 
   for (const std::string change : {"json_remove(meta, '$.tel')", "NULL WHERE meta IS NOT NULL"}) {
     const Project sqlite({"CREATE TABLE users (id int PRIMARY KEY, phone text, meta text)", pre(copy.fill)},
@@ -589,6 +597,13 @@ TEST(DropRule, OnlyAcceptingTheLossOrEndingTheTriggerLetsAnEarlierCopyBeErased) 
   }
   // It fires the trigger, but is no fill.
   EXPECT_EQ(EarlierCopy{"UPDATE users SET active = true"}.under_trigger({post(erasure)}), "");
+}
+
+TEST(DropRule, AMergedStatementThatErasesACopyStillRuns) {
+  const Project project({kBase, trigger("copy", "BEFORE UPDATE ON users FOR EACH ROW", "NEW.phone := NEW.fax;"),
+                         pre("UPDATE users SET phone = fax")},
+                        {post("UPDATE users SET fax = NULL WHERE id = 1")});
+  EXPECT_THAT(project.objections(), ElementsAre(testing::Field(&Objection::stops_migrate, false)));
 }
 
 TEST(DropRule, AdvisesToDropAnErasingTriggerUnlessTheReleaseDoes) {

@@ -52,5 +52,8 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   fails_release/stale_copy.cpp fails_release/stale_fill.cpp fails_release/text_to_enum.cpp fails_release/view_loses_grants.cpp
   fails_release/changed_increment.cpp
   # What a branch does to the objects of Flyway's repeatable migrations
-  repeatables/objects.cpp repeatables/questions.cpp repeatables/repeatables.cpp)
+  repeatables/objects.cpp repeatables/questions.cpp repeatables/repeatables.cpp
+  drops/successors.cpp
+  # Migrations that are programs
+  tool_steps/advice.cpp tool_steps/locks.cpp tool_steps/reads.cpp drops/programs.cpp loses_data/missed_writes.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage PRIVATE fmt::fmt)

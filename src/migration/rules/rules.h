@@ -106,6 +106,7 @@ extern const Rule kDeleteEverything;
 extern const Rule kFillLosesWrites;
 extern const Rule kLateDataChange;
 extern const Rule kLateUpdate;
+extern const Rule kMissedWrites;
 extern const Rule kOneWayCopy;
 extern const Rule kOpenedBeforeDrop;
 extern const Rule kOverwrittenWrites;

@@ -3,6 +3,7 @@
 #include <array>
 #include <iterator>
 
+#include "migration/schema/builtin_types.h"
 #include "migration/schema/schema.h"
 #include "migration/sql/column_substitution.h"
 #include "migration/sql/conditions.h"
@@ -10,15 +11,6 @@
 
 namespace syzygy::migration {
 namespace {
-
-bool is_servers_own(std::string_view type) {
-  static constexpr auto kOwn = std::to_array<std::string_view>(
-      {"bigserial", "bool", "bpchar",    "bytea",       "date", "float4", "float8",  "inet",
-       "int2",      "int4", "int8",      "interval",    "json", "jsonb",  "numeric", "serial",
-       "text",      "time", "timestamp", "timestamptz", "uuid", "varchar"});
-  static_assert(std::ranges::is_sorted(kOwn));
-  return std::ranges::binary_search(kOwn, type);
-}
 
 KnownColumn column_of(const std::string& name, const op::AddColumn& column) {
   return {.name = name,

@@ -21,10 +21,11 @@ enum class StepKind : std::uint8_t {
   kVerify,         // one validation_sql(), which drops its CHECK again if a row violates it
   kMaintenance,    // ANALYZE, or VALIDATE CONSTRAINT of what the rows are known to satisfy; can be rerun
   kNoTransaction,  // any other statements that each commit by themselves
+  kBatches,        // one UPDATE or DELETE of the author's, with -- syzygy:backfill locked
 };
 
-inline constexpr std::array<std::string_view, 7> kStepKindNames = {
-    "transaction", "create-index", "drop-index", "backfill", "verify", "maintenance", "no-transaction"};
+inline constexpr std::array<std::string_view, 8> kStepKindNames = {
+    "transaction", "create-index", "drop-index", "backfill", "verify", "maintenance", "no-transaction", "batches"};
 
 constexpr std::string_view to_string(StepKind kind) { return kStepKindNames.at(static_cast<std::size_t>(kind)); }
 

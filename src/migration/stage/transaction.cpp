@@ -20,17 +20,6 @@ bool is_plain_set(const Statement& statement, const Analysis& analysis) {
          !has_keyword_at(Dialect::kPostgres, statement.text, 1, {"LOCAL", "TRANSACTION", "CONSTRAINTS"});
 }
 
-// A backfill stores the first four settings for all of its batches, which have their own timeouts.
-bool may_precede_backfill(Dialect dialect, const Statement& statement) {
-  constexpr auto kSettings =
-      std::to_array<std::string_view>({"timezone", "datestyle", "intervalstyle", "search_path", "lock_timeout",
-                                       "statement_timeout", "transaction_timeout"});
-  if (dialect != Dialect::kPostgres || !has_keyword_at(dialect, statement.text, 0, {"SET"})) return false;
-  const Analysis analysis = analyze_statement(dialect, statement.text);
-  const Action& action = analysis.actions.front();
-  return action.is<op::Set>() && std::ranges::count(kSettings, to_lower(action.get<op::Set>().name)) > 0;
-}
-
 // Follows the transaction control of a file, as the server does.
 class Pairing {
  public:
@@ -86,6 +75,17 @@ Statement implied(std::string text, const Statement& beside) {
 }
 
 }  // namespace
+
+// A backfill stores the first four settings for all of its batches, which have their own timeouts.
+bool may_precede_backfill(Dialect dialect, const Statement& statement) {
+  constexpr auto kSettings =
+      std::to_array<std::string_view>({"timezone", "datestyle", "intervalstyle", "search_path", "lock_timeout",
+                                       "statement_timeout", "transaction_timeout"});
+  if (dialect != Dialect::kPostgres || !has_keyword_at(dialect, statement.text, 0, {"SET"})) return false;
+  const Analysis analysis = analyze_statement(dialect, statement.text);
+  const Action& action = analysis.actions.front();
+  return action.is<op::Set>() && std::ranges::count(kSettings, to_lower(action.get<op::Set>().name)) > 0;
+}
 
 Result<std::vector<Statement>> statements_to_run(Dialect dialect, const Script& script) {
   auto statements = statements_of(dialect, script);

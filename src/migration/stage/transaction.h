@@ -44,4 +44,7 @@ Result<TransactionMode> transaction_mode(Dialect dialect, const Script& script,
 // For each statement, a number that it shares with those of its transaction. `as_written`: the script is not atomic.
 std::vector<std::size_t> transactions_of(std::span<const Analysis> migration, bool as_written);
 
+// Whether it is a SET that may stand above the statement of -- syzygy:backfill.
+bool may_precede_backfill(Dialect dialect, const Statement& statement);
+
 }  // namespace syzygy::migration

@@ -10,9 +10,11 @@
 #include "base/escaping.h"
 #include "base/shell.h"
 #include "capture/source_binding.h"
+#include "migration/plan/tool_order.h"
 #include "migration/rules/drops/drop_rule.h"
 #include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/tool_steps/locks.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/rules/verdict/verdict.h"
 #include "migration/rules/verdict/waivers.h"
@@ -145,6 +147,7 @@ migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector
   migration::VerdictOptions options = verdict_options(config);
   options.orm = migration::orm_of_project(config.dir);
   options.repeatables = repeatables;
+  options.program_words = words_of_programs(config, migrations);
   options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
   return project_verdict(migrations, pending_of(config, migrations, files), options);
 }
@@ -177,6 +180,7 @@ void lint_branch(const std::vector<migration::Migration>& migrations, const std:
     if (finding.rule->ruling.only_before_deployment && is_late)
       finding.severity = std::min(finding.severity, migration::Severity::kWarning);
   }
+  migration::merge_tool_locks(migrations, report.lint);
   report.advice_format = adapt_to_format(format, migrations, pending, report.lint);
   std::erase_if(report.lint.findings, [](const migration::Finding& finding) {
     // The verdict has decided about each drop.
@@ -234,6 +238,12 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
   const auto check_tool_steps = [&](const migration::MigrationPlan& plan) {
     const auto checked = migration::check_tool_steps(plan, migrations, tool_step_rules(config));
     if (!checked) verdict.problems.push_back(problem_of(checked.error()));
+    for (const migration::PlannedStep& step : plan.steps) {
+      if (step.tool_id.empty()) continue;
+      const migration::Migration& tool_step = *migration::find_migration(migrations, step.step.id);
+      std::string order = migration::planning::order_between_releases(request, tool_step, step.step.stage);
+      if (!order.empty()) verdict.tool_step_order.push_back(std::move(order));
+    }
   };
   check_tool_steps(*before);
   for (const migration::PlannedStep& step : before->steps) {

@@ -41,7 +41,8 @@ struct CheckReport {
   std::string advice_format;                        // see adapt_to_format()
   std::optional<std::vector<rows::RowCheck>> rows;  // with --rows; the violations are problems too
   std::vector<SkippedCheck> skipped;
-  bool is_judged = false;  // false if a problem has stopped the check before the verdict
+  bool is_judged = false;                    // false if a problem has stopped the check before the verdict
+  std::vector<std::string> tool_step_order;  // how its tool steps tie this release to the previous and the next one
 };
 
 // Whether a report sums the finding up in one line: a new foreign key or enum value, which old code does not know.

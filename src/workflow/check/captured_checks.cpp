@@ -1,6 +1,7 @@
 #include "workflow/check/captured_checks.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "capture/source_binding.h"
 #include "migration/source/orm_facts.h"
@@ -16,6 +17,20 @@ bool extends_tool_history(const Config& config, const BranchFiles& branch, const
   };
   return std::ranges::any_of(listing.files, is_new_capture) ||
          (config.migrates_at_startup == true && !branch.added.empty());
+}
+
+std::map<std::string, std::set<std::string>> words_of_programs(const Config& config,
+                                                               const std::vector<migration::Migration>& migrations) {
+  std::map<std::string, std::set<std::string>> words;
+  std::optional<std::vector<capture::SourceFile>> files;  // most projects have no tool step
+  for (const migration::Migration& migration : migrations) {
+    const migration::Captured& captured = migration.up.captured;
+    if (!captured.tool_reason) continue;
+    if (!files) files = capture::read_source_files(config.tool);
+    for (const capture::SourceFile* source : capture::own_sources(captured.records.front().id, *files))
+      words[migration.up.path].merge(capture::identifiers_in(source->text));
+  }
+  return words;
 }
 
 capture::Merged unmerged(const Config& config) {

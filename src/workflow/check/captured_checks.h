@@ -1,6 +1,11 @@
 // captured_checks.h - what `syzygy check` reports about the files of `syzygy capture`. Needs no database.
 #pragma once
 
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
 #include "capture/source_binding.h"
 #include "migration/source/formats.h"
 #include "workflow/check/git.h"
@@ -25,6 +30,10 @@ std::vector<capture::SourceFile> uncaptured_on_branch(const Config& config, cons
 // Adds a problem for each of them.
 void add_uncaptured(const Config& config, const std::string& base, const migration::Listing& listing,
                     std::vector<CheckProblem>& problems);
+
+// For VerdictOptions::program_words.
+std::map<std::string, std::set<std::string>> words_of_programs(const Config& config,
+                                                               const std::vector<migration::Migration>& migrations);
 
 // For the advice about a file that the branch adds.
 capture::Merged unmerged(const Config& config);

@@ -164,7 +164,7 @@ class ToolSteps(AlembicTest):
         (project.root / "alembic" / "versions" / "r3_colour.py").unlink()
         self.ends(65, project.syzygy("check"), "migrates_at_startup = false")
         project.configure("migrates_at_startup = false")
-        self.ends(0, project.syzygy("check"))
+        self.ends(0, project.syzygy("check"), "no migration can pass tool step 0030")
 
     def test_a_tool_step_never_migrates_another_database(self) -> None:
         project, database = self.applied("rebuild")

@@ -129,7 +129,7 @@ class Sources(AlembicTest):
         project.write(2, "rebuild")
         self.capture(project)
         step = project.files("0030*")[0]
-        mark(step, "pre_deploy")
+        mark(step, "pre_deploy\n-- syzygy:ignore-file missed-writes because nothing writes")
         step.write_text(step.read_text().replace("DELETE FROM", "-- syzygy:ignore delete-everything because it is refilled\nDELETE FROM"))
         source_of(project, 2).write_text(source_of(project, 2).read_text().replace("'r2'", '"r2"'))
         self.ends(0, project.syzygy("capture", "--accept", "30"))

@@ -54,7 +54,8 @@ const Rule kDroppedData{
         "copy-loses-writes if they are copied and nothing writes either place during the rollout. A table whose name "
         "passes to another table or to a view counts as dropped. A DELETE or UPDATE counts as a drop if the release "
         "has copied the values. It also counts if it clears the source of an earlier release's copy, and that copy may "
-        "be outdated or a trigger would clear it too. Correcting particular values does not count.",
+        "be outdated, unless it only corrects particular values. If a trigger would clear that copy too, it counts "
+        "whatever its WHERE says.",
     .why = "A down migration restores the table or column, but not its data.",
     .safe = R"sql(-- ORMs write a rename as a drop and an addition, which discards every value. A copy before the
 -- deployment misses old code's later writes, and one after it overwrites those of new code.

@@ -9,7 +9,8 @@ namespace {
 
 void check_overwritten_data(const Action& action, const Subject& subject, Report& report) {
   const auto* const update = action.as<op::Update>();
-  if (subject.has_down) return;
+  // The down migration of a captured file is in the tool's code.
+  if (subject.has_down || !subject.script.captured.digest.empty()) return;
   if (action.is<op::Delete>()) {
     if (!action.get<op::Delete>().whole_table)
       report.add("deletes rows of " + describe(action.object) + ", and there is no down migration to restore them");

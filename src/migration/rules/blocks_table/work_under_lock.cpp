@@ -3,6 +3,9 @@
 #include "migration/rules/common/locked_archive.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/tool_steps/advice.h"
+#include "migration/rules/tool_steps/reads.h"
+#include "migration/source/recorded_reads.h"
 
 namespace syzygy::migration {
 namespace {
@@ -59,6 +62,27 @@ std::string work_of(const Action& action, const Subject& subject) {
   return action.is<op::Refresh>() ? "refreshes " + describe(action.object) : "";
 }
 
+// Even a small table or a single row can lead to work that empty tables do not show. So can rows that the program has
+// loaded before it took the lock.
+std::string work_of_program(const Action& action, const Subject& subject) {
+  if (!subject.script.captured.tool_reason) return {};
+  const auto table_read_by = [&](std::size_t index) -> std::string {
+    if (!is_recorded_read(subject.statements[index])) return {};
+    const std::vector<ObjectName>& names = subject.analyses[index].names;
+    const auto live =
+        std::ranges::find_if(names, [&](const ObjectName& name) { return has_live_rows(name, subject.schema); });
+    return live == names.end() ? "" : describe(*live);
+  };
+  if (const std::string table = table_read_by(subject.index); !table.empty()) return "may loop over " + table;
+  if (!action.is<op::Commit>()) return {};
+  for (std::size_t index = subject.index; index-- > 0;) {
+    const std::string table = table_read_by(index);
+    if (!table.empty())
+      return index < subject.held_since ? "may loop over the rows that it has loaded from " + table : "";
+  }
+  return {};
+}
+
 void check_work_under_lock(const Action& action, const Subject& subject, Report& report) {
   if (checks_copied_rows(action, subject)) {
     return report.add("checks the rows that were copied into " + describe(action.object) +
@@ -68,13 +92,15 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
                           : not_valid_text(action, subject, action.part.empty() ? servers_name(action) : action.part));
   }
   if (subject.held < LockMode::kShare) return;
-  const std::string work = work_of(action, subject);
+  const std::string loop = work_of_program(action, subject);
+  const std::string work = loop.empty() ? work_of(action, subject) : loop;
   if (work.empty() || (action.is<op::CreateTable, op::Write>() && is_under_archive_lock(subject))) return;
   const Place since = subject.statements[subject.held_since].place;
-  report.add(
-      work + " while line " + std::to_string(since.line) +
-      (subject.held == LockMode::kAccessExclusive ? " still blocks reads and writes of " : " still blocks writes to ") +
-      (subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on));
+  report.add(work + " while line " + std::to_string(since.line) +
+                 (subject.held == LockMode::kAccessExclusive ? " still blocks reads and writes of "
+                                                             : " still blocks writes to ") +
+                 (subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on),
+             loop.empty() ? "" : safe_form_of_loop(subject.orm));
 }
 
 }  // namespace
@@ -90,7 +116,8 @@ const Rule kWorkUnderLock{
     .triggers =
         "A statement that reads or writes many rows (index build, UPDATE, DELETE, INSERT ... SELECT, CREATE TABLE ... "
         "AS, SELECT, validation) follows one that blocks writes to a table in use, in the same transaction. A foreign "
-        "key also locks the referenced table. Looking up rows by a constant key does not count.",
+        "key also locks the referenced table. Looking up rows by a constant key does not count. In a tool step, every "
+        "read of a table in use counts, also before the lock, because it may stand for a loop.",
     .why =
         "The lock is held until the transaction ends, so writes to that table are blocked throughout the slow "
         "statement. ACCESS EXCLUSIVE also blocks reads.",

@@ -26,13 +26,14 @@ void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts
   }
 }
 
-BatchedTable batched_table(const Subject& subject, const ObjectName& name, const BatchedStatement& statement) {
+BatchedTable batched_table(const BatchCandidate& candidate) {
+  const ObjectName& name = candidate.table;
   BatchedTable facts;
-  if (subject.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
-  if (const KnownTable* table = subject.schema.find_table(name)) add_keys(subject.schema, *table, facts);
-  for (const KnownTrigger* trigger : subject.triggers.of(name)) {
+  if (candidate.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
+  if (const KnownTable* table = candidate.schema.find_table(name)) add_keys(candidate.schema, *table, facts);
+  for (const KnownTrigger* trigger : candidate.triggers.of(name)) {
     const op::CreateTrigger& events = trigger->definition;
-    const bool fires = statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
+    const bool fires = candidate.statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
     if (fires && !is_split_helper(trigger->name)) facts.triggers.push_back({trigger->name, trigger->code});
   }
   return facts;
@@ -46,19 +47,19 @@ std::string outline_of_view(const Schema& schema, const ObjectName& relation) {
   return "SELECT 1 FROM " + join_text(*read, ", ", [](const ObjectName& one) { return sql_name(one); });
 }
 
-std::string obstacle_in_definitions(const Subject& subject, const BatchedStatement& statement,
-                                    const BatchedTable& facts) {
-  DefinitionCheck check(subject.dialect, statement, facts);
+std::string obstacle_in_definitions(const BatchCandidate& candidate, const BatchedTable& facts) {
+  DefinitionCheck check(Dialect::kPostgres, candidate.statement, facts);
   for (bool indirect = false; !check.is_done(); indirect = true) {
     const DefinitionCheck::Names names = check.take_names();
     std::vector<UsedDefinition> used;
     for (const ObjectName& relation : names.relations) {
-      const bool is_target = same_object({ObjectKind::kTable, relation.schema, relation.name}, statement.table);
+      const bool is_target =
+          same_object({ObjectKind::kTable, relation.schema, relation.name}, candidate.statement.table);
       used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation,
-                      outline_of_view(subject.schema, relation)});
+                      outline_of_view(candidate.schema, relation)});
     }
     for (const std::string& function : names.functions)
-      used.push_back({function, UsedDefinition::Kind::kFunction, subject.triggers.body_of(function)});
+      used.push_back({function, UsedDefinition::Kind::kFunction, candidate.triggers.body_of(function)});
     for (const UsedDefinition& definition : used) {
       if (std::string why = check.why_not(definition, indirect); !why.empty()) return why;
     }
@@ -73,18 +74,23 @@ void check_backfill_obstacle(const Action& action, const Subject& subject, Repor
 
 }  // namespace
 
+std::string backfill_obstacle(const BatchCandidate& candidate) {
+  const BatchedTable facts = batched_table(candidate);
+  if (std::string why = why_not_with_any_key(Dialect::kPostgres, candidate.statement, facts); !why.empty()) return why;
+  const Schema& schema = candidate.schema;
+  const KnownTable* table = schema.table(candidate.table);
+  const bool knows_keys =
+      table != nullptr && table->parent.name.empty() && schema.is_own(candidate.table) && !schema.assumes_anything();
+  const auto key = choose_key(Dialect::kPostgres, candidate.statement, facts, candidate.by);
+  return knows_keys && !key ? key.error() : obstacle_in_definitions(candidate, facts);
+}
+
 std::string backfill_obstacle(const Subject& subject) {
   const auto statement = read_batched(subject.dialect, subject.statement().text);
   if (!statement || subject.dialect != Dialect::kPostgres) return {};
-  const ObjectName& name = subject.analyses[subject.index].actions.front().object;
-  const BatchedTable facts = batched_table(subject, name, *statement);
-  if (std::string why = why_not_with_any_key(subject.dialect, *statement, facts); !why.empty()) return why;
-  const KnownTable* table = subject.schema.table(name);
-  const bool knows_keys = table != nullptr && table->parent.name.empty() && subject.schema.is_own(name) &&
-                          !subject.schema.assumes_anything();
-  const auto key = choose_key(subject.dialect, *statement, facts,
-                              is_backfill(subject) ? subject.script.backfill->by : std::vector<std::string>{});
-  return knows_keys && !key ? key.error() : obstacle_in_definitions(subject, *statement, facts);
+  return backfill_obstacle(BatchCandidate{subject.schema, subject.triggers,
+                                          subject.analyses[subject.index].actions.front().object, *statement,
+                                          subject.script.backfill.value_or(BackfillMarker{}).by});
 }
 
 const Rule kBackfillObstacle{

@@ -2,12 +2,24 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "migration/rules/rule.h"
+#include "migration/sql/batched_statement.h"
 
 namespace syzygy::migration {
 
-// Why the applier would refuse to run the subject's statement in batches, and what to do. Empty if it may not refuse.
+// A PostgreSQL statement that changes the rows of `table`.
+struct BatchCandidate {
+  const Schema& schema;
+  const KnownTriggers& triggers;
+  const ObjectName& table;
+  const BatchedStatement& statement;
+  std::vector<std::string> by = {};  // see BackfillMarker
+};
+
+// Why the applier would refuse to run the statement in batches, and what to do. Empty if it may not refuse.
+std::string backfill_obstacle(const BatchCandidate& candidate);
 std::string backfill_obstacle(const Subject& subject);
 
 }  // namespace syzygy::migration

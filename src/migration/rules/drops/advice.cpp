@@ -1,16 +1,16 @@
 #include "migration/rules/drops/advice.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/join.h"
 #include "base/shell.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/common/table_move.h"
 #include "migration/rules/drops/history.h"
-#include "migration/rules/fails_release/text_to_enum.h"
+#include "migration/rules/drops/programs.h"
+#include "migration/rules/drops/successors.h"
 #include "migration/rules/rules.h"
-#include "migration/schema/types.h"
-#include "migration/source/orm_facts.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
 
@@ -34,31 +34,16 @@ std::string listed(std::vector<std::string> names) {
   return join_text(names, ", ");
 }
 
-// Empty if the type stays. A cast to a text type is left to the server, because an explicit one truncates.
-std::string retype_sql(const DroppedColumn& dropped, const Holder& successor) {
-  const std::string from = dropped.type.value_or("");
-  const std::string& to = successor.addition->get<op::AddColumn>().type;
-  if (dropped.dialect == Dialect::kSqlite || (!from.empty() && type_sql(from) == type_sql(to))) return {};
-  const std::string column = sql_name(successor.column);
-  const std::string sql =
-      "ALTER TABLE " + sql_name(dropped.drop.object) + " ALTER COLUMN " + column + " TYPE " + type_sql(to);
-  const std::string name = type_named(to).name;
-  const bool is_enum = dropped.schema.parts_of(type_named(to)) != nullptr;
-  if (name == "text" || name == "varchar" || name == "bpchar") return sql + ";";
-  if (!is_enum && !from.empty() && type_change(dropped.schema, from, type_sql(to)).alike) return sql + ";";
-  const char* through = !is_enum ? "" : to.ends_with("[]") ? "::text[]" : "::text";
-  return sql + " USING " + column + through + "::" + type_sql(to) + ";";
-}
-
 // Writes the question about one statement.
 class Wording {
  public:
-  Wording(Dialect dialect, const std::vector<Migration>& migrations, const History& history, const Removal& drop,
-          const Doubt& doubt)
+  Wording(Dialect dialect, const std::vector<Migration>& migrations, const History& history,
+          const Successors& successors, const Removal& drop, const Doubt& doubt)
       : dialect_(dialect),
         migrations_(migrations),
         trace_(history.trace),
         schema_(history.schema),
+        successors_(successors),
         drop_(drop),
         doubt_(doubt) {}
 
@@ -90,7 +75,11 @@ class Wording {
                            ") writes into it, but nothing copies its values out, so what old code writes there is lost";
         question.instead = edit_fix(kCopyBothWays);
         return;
+      case Doubt::Kind::kNamedByProgram:
+        return ask_about_program(trace_, drop_, doubt_.site, question);
       case Doubt::Kind::kUnreadCode:
+        if (trace_.runs[doubt_.site.run].script->captured.tool_reason)
+          return ask_about_program(trace_, drop_, doubt_.site, question);
         question.problem = act() + ", and " + there() + " runs code that Syzygy cannot read, which may copy it";
         question.instead = edit_fix("write that code as plain SQL, or move the drop to a later release");
         return;
@@ -331,50 +320,31 @@ class Wording {
   [[nodiscard]] Fix way_to_keep() const {
     const Holder& dropped = holder(drop_.holder);
     const Holder& added = holder(doubt_.other);
-    const std::string replace = "replace the drop and the addition with";
-    const std::string alter = "ALTER TABLE " + sql_name(holder(dropped.table).name) + " RENAME ";
     if (dropped.table == drop_.holder && added.table == doubt_.other) {
       if (added.name == dropped.name) return edit_fix(kAlterInstead);
-      return edit_fix(replace, alter + "TO " + sql_name(added.name.name) + ";");
+      return edit_fix("keep the table, make any other change with ALTER TABLE, and change the name with",
+                      "ALTER TABLE " + sql_name(dropped.name) + " RENAME TO " + sql_name(added.name.name) + ";");
     }
-    if (dropped.table != added.table) return edit_fix(kCopyBothWays);
-    if (added.column == dropped.column) return edit_fix("keep the column, and make the change with ALTER TABLE");
-    return edit_fix("copy the values with an UPDATE, or " + replace,
-                    alter + "COLUMN " + sql_name(dropped.column) + " TO " + sql_name(added.column) + ";");
+    if (dropped.table == added.table && added.column == dropped.column)
+      return edit_fix("keep the column, and make the change with ALTER TABLE");
+    if (dropped.table != added.table || !added.addition) return edit_fix(kCopyBothWays);
+    return edit_fix(successors_.way_to_rename(drop_, std::array{&added}));
   }
 
   Dialect dialect_;
   const std::vector<Migration>& migrations_;
   const Trace& trace_;
   const Schema& schema_;
+  const Successors& successors_;
   const Removal& drop_;
   const Doubt& doubt_;
 };
 
 }  // namespace
 
-void advise(Dialect dialect, const std::vector<Migration>& migrations, const History& history, const Removal& drop,
-            const Doubt& doubt, DropQuestion& question) {
-  Wording(dialect, migrations, history, drop, doubt).write(question);
-}
-
-std::string way_to_retype(const DroppedColumn& dropped, const Holder& successor, Orm orm) {
-  if (facts_of(orm).casts_to_enum &&
-      is_text_to_enum(dropped.schema, dropped.type.value_or(""), successor.addition->get<op::AddColumn>().type))
-    return kEnumUnderNewName;
-  if (const std::string sql = retype_sql(dropped, successor); !sql.empty())
-    return "replace the drop and the addition with: " + sql;
-  return dropped.dialect == Dialect::kSqlite
-             ? "keep the column, and change its definition by rebuilding the table with a copy of every column"
-             : "keep the column, and change its default or constraints with ALTER TABLE ... ALTER COLUMN";
-}
-
-std::string way_to_rename(const DroppedColumn& dropped, const std::vector<const Holder*>& successors) {
-  return "replace the drop and the addition with: " + join_text(successors, " or with: ", [&](const Holder* successor) {
-           const std::string retype = dropped.type ? retype_sql(dropped, *successor) : "";
-           return "ALTER TABLE " + sql_name(dropped.drop.object) + " RENAME COLUMN " + sql_name(dropped.drop.part) +
-                  " TO " + sql_name(successor->column) + ";" + (retype.empty() ? "" : " " + retype);
-         });
+void advise(Dialect dialect, const std::vector<Migration>& migrations, const History& history,
+            const Successors& successors, const Removal& drop, const Doubt& doubt, DropQuestion& question) {
+  Wording(dialect, migrations, history, successors, drop, doubt).write(question);
 }
 
 }  // namespace syzygy::migration::drop_rule

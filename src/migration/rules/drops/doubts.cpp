@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/rules/drops/programs.h"
 #include "migration/sql/trigger_text.h"
 
 namespace syzygy::migration::drop_rule {
@@ -28,6 +29,14 @@ bool skips_rows(const Flow& flow, HolderId source) {
   return flow.is_bounded || flow.filters.size() > flow.filters.count(source);
 }
 
+// In whichever rows it selects.
+bool discards_copied_values(const Sweep& sweep, const Copy& copy) {
+  const Flow& flow = *copy.flow;
+  if (!copy.has_values || (flow.by_trigger && !flow.by_touch)) return false;
+  const auto is_copied_key = [&](const std::string& key) { return flow.keys.contains(key); };
+  return sweep.keys.empty() || std::ranges::any_of(sweep.keys, is_copied_key);
+}
+
 }  // namespace
 
 std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
@@ -48,6 +57,7 @@ std::optional<Doubt> Judge::doubt_about(const Removal& drop) {
     doubt->kind = Doubt::Kind::kHandedOver;
   } else if (drop.kind == Removal::Kind::kDrop) {
     if (!doubt) doubt = earlier_copy(drop);
+    if (!doubt) doubt = copy_by_program(trace_, drop);
     if (!doubt) doubt = replacement(drop);
     if (!doubt) doubt = incoming_trigger(drop);
     if (!doubt) doubt = unread_code(drop);
@@ -194,19 +204,18 @@ bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
 }
 
 // Whether the statement ends the move that an earlier release began with this copy. After a correction or a purge, the
-// source is still in use, and it is right that a trigger passes the change on.
+// source is still in use.
 bool Judge::retires_source(const Copy& copy, const Removal& drop) const {
   if (drop.kind == Removal::Kind::kDrop) return true;
-  const Flow& flow = *copy.flow;
-  if (!drop.sweep || !copy.has_values || (flow.by_trigger && !flow.by_touch)) return false;
-  const Sweep& sweep = *drop.sweep;
-  const auto is_copied_key = [&](const std::string& key) { return flow.keys.contains(key); };
-  if (!sweep.keys.empty() && std::ranges::none_of(sweep.keys, is_copied_key)) return false;
-  // A range of the copied values, such as of dates, selects the rows of a purge.
-  const bool may_test_values = drop.kind == Removal::Kind::kDelete && !sweep.is_bounded;
-  return std::ranges::all_of(sweep.named, [&](HolderId id) {
-    return holder(id).table == id || holder(id).is_key || id == drop.holder ||
-           is_same_place(id, copy.destination, drop.holder) || (may_test_values && trace_.reads(flow.value, id));
+  return std::ranges::any_of(drop.sweeps, [&](const Sweep& sweep) {
+    if (sweep.picks_values || !discards_copied_values(sweep, copy)) return false;
+    // A range of the copied values, such as of dates, selects the rows of a purge.
+    const bool may_test_values = drop.kind == Removal::Kind::kDelete && !sweep.is_bounded;
+    return std::ranges::all_of(sweep.named, [&](HolderId id) {
+      return holder(id).table == id || holder(id).is_key || id == drop.holder ||
+             is_same_place(id, copy.destination, drop.holder) ||
+             (may_test_values && trace_.reads(copy.flow->value, id));
+    });
   });
 }
 
@@ -391,9 +400,11 @@ std::optional<Doubt> Judge::earlier_copy(const Removal& drop) {
   return std::nullopt;
 }
 
+// No condition tells a correction from the end of a move: WHERE key = 'theme' may select all that was copied.
 std::optional<Doubt> Judge::erased_earlier_copy(const Removal& drop) {
   for (const Copy& copy : copies_of(drop.holder)) {
-    if (trace_.in_release(copy.flow->site) || !retires_source(copy, drop)) continue;
+    const auto discards = [&](const Sweep& sweep) { return discards_copied_values(sweep, copy); };
+    if (trace_.in_release(copy.flow->site) || std::ranges::none_of(drop.sweeps, discards)) continue;
     if (const Trigger* eraser = eraser_of(copy, drop)) {
       Doubt doubt{.site = copy.flow->site, .other = copy.destination};
       note_eraser(*eraser, drop, doubt);

@@ -28,18 +28,19 @@ struct Copy {
 // Why the values may be needed somewhere, and may not get there.
 struct Doubt {
   enum class Kind : std::uint8_t {
-    kCopied,         // by the release, and no triggers keep both places current
-    kPartlyCopied,   // only from some rows
-    kRemovedFirst,   // before the deployment, although the release copies them after it
-    kErasesCopy,     // a trigger passes their removal on
-    kColumnsLeft,    // triggers carry only the table's other columns
-    kCopiedEarlier,  // before the deployment of an earlier release, once
-    kCopyEnded,      // triggers kept an earlier release's copy current, and no longer do
-    kHandedOver,     // another relation takes the table's name
-    kWrittenInto,    // by a trigger of the release, and nothing copies them out
-    kUnreadCode,     // may copy them
-    kReplaced,       // the release adds something that could take their place
-    kUnknownObject,  // dynamic SQL drops it
+    kCopied,          // by the release, and no triggers keep both places current
+    kPartlyCopied,    // only from some rows
+    kRemovedFirst,    // before the deployment, although the release copies them after it
+    kErasesCopy,      // a trigger passes their removal on
+    kColumnsLeft,     // triggers carry only the table's other columns
+    kCopiedEarlier,   // before the deployment of an earlier release, once
+    kCopyEnded,       // triggers kept an earlier release's copy current, and no longer do
+    kHandedOver,      // another relation takes the table's name
+    kWrittenInto,     // by a trigger of the release, and nothing copies them out
+    kNamedByProgram,  // a tool step may have copied them
+    kUnreadCode,      // may copy them
+    kReplaced,        // the release adds something that could take their place
+    kUnknownObject,   // dynamic SQL drops it
   };
 
   Kind kind = Kind::kCopied;

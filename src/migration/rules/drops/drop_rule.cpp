@@ -137,7 +137,7 @@ class Questions {
   [[nodiscard]] DropQuestion question_at(const Site& site, const Dropping& dropping, const Removal& drop,
                                          const Doubt& doubt) const {
     DropQuestion question{.migration = migration_at(site), .place = site.place, .drop = migration_at(drop.site)};
-    advise(options_.dialect, migrations_, history_, drop, doubt, question);
+    advise(options_.dialect, migrations_, history_, forms_.successors(), drop, doubt, question);
     question.problem += dropping.remark;
     if (doubt.lossy_copy != nullptr && !drop.is_guess) question.lossy_copy = migration_at(doubt.lossy_copy->site);
     const Migration& migration = migrations_[question.migration];

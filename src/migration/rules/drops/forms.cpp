@@ -6,7 +6,6 @@
 #include "base/join.h"
 #include "base/text.h"
 #include "migration/rules/common/messages.h"
-#include "migration/rules/drops/advice.h"
 #include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 
@@ -152,32 +151,29 @@ std::optional<Form> Forms::of_replacement(const Removal& drop, const Doubt& doub
   if (std::ranges::any_of(doubt.copies, reaches_new_column) ||
       std::ranges::any_of(additions_to(table, drop.site), refers_to_copy))
     return std::nullopt;
-  const KnownColumn* live =
-      setting_.catalogue != nullptr ? setting_.catalogue->column(action.object, action.part) : nullptr;
-  const DroppedColumn dropped{action, live != nullptr ? live->type : drop.type, setting_.dialect, setting_.schema};
+  const std::optional<std::string> old_type = successors_.type_of(drop);
   const std::string name =
       folded(trace_.old_names.contains(drop.holder) ? trace_.old_names.at(drop.holder) : action.part);
-  const std::string type = dropped.type ? type_key(*dropped.type) : "";
+  const std::string type = old_type ? type_key(*old_type) : "";
   std::vector<const Holder*> successors;
   for (const Addition& addition : additions_to(table, drop.site)) {
     const Holder& added = holder(addition.id);
     if (added.dropped) continue;
     if (folded(added.column) == name) {
       form.message += "it again, so all its values will be lost, even those that new code has written by then";
-      form.way_to_keep = way_to_retype(dropped, added, orm);
+      form.way_to_keep = successors_.way_to_retype(drop, added, orm);
       return addition.is_derived ? std::nullopt : std::optional(form);
     }
-    if (!addition.is_derived && !addition.takes_name && (!dropped.type || addition.type == type))
+    if (!addition.is_derived && !addition.takes_name && (!old_type || addition.type == type))
       successors.push_back(&added);
   }
   if (successors.empty()) return std::nullopt;
   const bool has_others = successors.size() > kSuccessorsNamedMax;
   if (has_others) successors.resize(kSuccessorsNamedMax);
   form.message += join_text(successors, ", ", &Holder::column) + (has_others ? " and others" : "") +
-                  (dropped.type ? " of the same type" : "") +
-                  ": if that is meant as a rename, all its values will be lost";
-  form.way_to_keep = way_to_rename(dropped, successors);
-  form.is_certain = dropped.type.has_value();
+                  (old_type ? " of the same type" : "") + ": if that is meant as a rename, all its values will be lost";
+  form.way_to_keep = successors_.way_to_rename(drop, successors);
+  form.is_certain = old_type.has_value();
   return form;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "migration/rules/drops/doubts.h"
+#include "migration/rules/drops/successors.h"
 #include "migration/rules/rule.h"
 
 namespace syzygy::migration::drop_rule {
@@ -36,6 +37,7 @@ class Forms {
   Forms(const Trace& trace, Setting setting);
 
   std::vector<Form> of(const Removal& drop, const Doubt& doubt, Orm orm) const;
+  [[nodiscard]] const Successors& successors() const { return successors_; }
 
  private:
   struct Addition {
@@ -56,6 +58,7 @@ class Forms {
 
   const Trace& trace_;
   Setting setting_;
+  Successors successors_{setting_.dialect, trace_, setting_.schema, setting_.catalogue};
   std::map<std::pair<HolderId, std::size_t>, std::vector<Addition>> additions_;  // columns, by table and migration
   std::set<HolderId> joined_;  // what the release fills from another table
 };

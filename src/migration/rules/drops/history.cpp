@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/rules/drops/programs.h"
 #include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/steps.h"
@@ -13,8 +14,9 @@
 namespace syzygy::migration::drop_rule {
 namespace {
 
-void replay_run(const Migration& migration, const Run& run, const VerdictOptions& options, Schema& schema,
+void replay_run(const Migration& migration, const Run& run, const VerdictOptions& options, History& history,
                 SqliteReplay* sqlite, Tracer& tracer) {
+  Schema& schema = history.schema;
   const Script& script = *run.script;
   auto statements = statements_of(options.dialect, script);
   if (!statements) {
@@ -26,7 +28,10 @@ void replay_run(const Migration& migration, const Run& run, const VerdictOptions
   if (sqlite != nullptr) read.analyses = sqlite->effect(read.statements, std::move(read.analyses));
   qualify(options.dialect, read.analyses, schema, migration.schema);
   tracer.begin_run(run, read.statements, read.analyses);
-  if (script.captured.tool_reason) tracer.note_unread();
+  if (script.captured.tool_reason) {
+    tracer.note_unread();
+    trace_program(read.statements, read.analyses, options, history);
+  }
   const Witness witness = [&](const Action& action, const Action& outer, std::size_t index, const ClassifiedAction&) {
     tracer.see(action, index, &action != &outer);
   };
@@ -44,12 +49,12 @@ bool has_steps_to_run(const Migration& migration) {
 }
 
 void replay_migration(const Migration& migration, Run run, bool is_judged, const VerdictOptions& options,
-                      Schema& schema, SqliteReplay* sqlite, Tracer& tracer) {
+                      History& history, SqliteReplay* sqlite, Tracer& tracer) {
   const bool as_steps = !is_judged && has_steps_to_run(migration);
   if (migration.step <= 1) tracer.begin_migration(original_of(migration).up, migration.step == 1 || as_steps);
   for (std::size_t i = 0; i < (as_steps ? migration.steps_file->steps.size() : 1); ++i) {
     run.script = as_steps ? &migration.steps_file->steps[i].up : &migration.up;
-    replay_run(migration, run, options, schema, sqlite, tracer);
+    replay_run(migration, run, options, history, sqlite, tracer);
   }
 }
 
@@ -65,7 +70,7 @@ History resumed_history(std::span<const Migration> base, const VerdictOptions& o
   History history = options.checkpoints->traced.after(base, [&](History& state, std::size_t from) {
     const auto tracer = make_tracer(state.schema, nullptr, state.trace, state.tracer);
     for (std::size_t i = from; i < base.size(); ++i)
-      replay_migration(base[i], {.migration = i}, false, options, state.schema, nullptr, *tracer);
+      replay_migration(base[i], {.migration = i}, false, options, state, nullptr, *tracer);
   });
   // A checkpoint refers to an earlier copy of the migrations. Their steps files are shared.
   for (Run& run : history.trace.runs) {
@@ -88,7 +93,7 @@ History history_of(const std::vector<Migration>& migrations, const std::vector<b
   for (std::size_t i = first; i < migrations.size() && !options.quit.stop_requested(); ++i) {
     const Run run{.migration = i, .in_release = release[i] && !migrations[i].baseline};
     if (run.in_release && !std::exchange(has_release_begun, true)) tracer->note_tables();
-    replay_migration(migrations[i], run, judged[i], options, history.schema, sqlite.get(), *tracer);
+    replay_migration(migrations[i], run, judged[i], options, history, sqlite.get(), *tracer);
   }
   tracer->note_tables();
   return history;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "migration/rules/diagnostics/diagnostic.h"
+#include "migration/schema/known_table.h"
 #include "migration/source/source.h"
 #include "migration/sql/action.h"
 #include "migration/sql/row_writes.h"
@@ -114,11 +115,12 @@ struct Handover {
   std::vector<std::string> left = {};  // what stays with the table: "policy own_rows"
 };
 
-// A DELETE or UPDATE that discards values, whatever they are, instead of correcting some.
+// A DELETE or UPDATE that discards values, instead of computing new ones from them.
 struct Sweep {
   std::set<HolderId> named = {};    // by its value and its condition
   std::set<std::string> keys = {};  // if it changes only these keys of a JSON value
   bool is_bounded = false;
+  bool picks_values = false;  // as in RowWrite
 };
 
 // An action of the release that may destroy values of the base. The rename of a table is listed as kDrop, and counts as
@@ -129,18 +131,24 @@ struct Removal {
   Kind kind = Kind::kDrop;
   Site site = {};
   Action action = {};
-  HolderId holder = 0;                   // not of kDynamicDrop
-  std::vector<HolderId> parts = {};      // the columns that have values of their own; empty if they are not known
-  std::optional<std::string> type = {};  // of a column, if it is known
-  std::optional<Sweep> sweep = {};       // only of kDelete and kOverwrite
-  bool is_uncopied = false;              // by a SQLite rebuild that keeps the column
-  bool is_guess = false;                 // dynamic SQL may mean another table
+  HolderId holder = 0;                     // not of kDynamicDrop
+  std::vector<HolderId> parts = {};        // the columns that have values of their own; empty if they are not known
+  std::optional<KnownColumn> column = {};  // that it drops, if its definition is known
+  std::vector<Sweep> sweeps = {};          // only of kDelete and kOverwrite
+  bool is_uncopied = false;                // by a SQLite rebuild that keeps the column
+  bool is_guess = false;                   // dynamic SQL may mean another table
 };
 
 // What the statements read that have a comment for `copy-loses-writes`, or for a rule that stands for it.
 struct DeclaredCopy {
   std::size_t first_step = 0;  // as in Run
   Reading reading;
+};
+
+// A tool step that may copy rows.
+struct Program {
+  Site site;
+  std::set<HolderId> named = {};  // by its code or its queries
 };
 
 struct Trace {
@@ -151,6 +159,7 @@ struct Trace {
   std::map<HolderId, std::vector<Trigger>> triggers;     // by table, including those that have ended
   std::map<HolderId, std::set<HolderId>> neighbours;     // by a foreign key, before or after the release
   std::vector<DeclaredCopy> declared_copies;
+  std::vector<Program> programs;
   bool has_one_writer = false;  // as SQLite has
 
   // Of the release:

@@ -33,8 +33,9 @@ std::vector<Action> actions_in(const std::string& sql) {
 
 std::optional<Sweep> sweep_of(const RowWrite& write, const Flow& flow) {
   const bool keeps_part = write.value.columns.contains(write.column);
-  if (write.picks_values || (keeps_part && write.value.keys.empty())) return std::nullopt;
-  return Sweep{flow.all.named, keeps_part ? write.value.keys : std::set<std::string>{}, write.is_bounded};
+  if (keeps_part && write.value.keys.empty()) return std::nullopt;
+  return Sweep{flow.all.named, keeps_part ? write.value.keys : std::set<std::string>{}, write.is_bounded,
+               write.picks_values};
 }
 
 class ActionTracer final : public Tracer {
@@ -122,7 +123,7 @@ class ActionTracer final : public Tracer {
   struct Erasure {
     Removal::Kind kind;
     Action action;
-    std::optional<Sweep> sweep = {};
+    std::vector<Sweep> sweeps = {};
   };
 
   Holder& holder(HolderId id) { return trace_.holders[id]; }
@@ -165,7 +166,7 @@ class ActionTracer final : public Tracer {
       }
     }
     for (const auto& [id, erasure] : std::exchange(erased_, {})) {
-      if (Removal* removal = remove(erasure.kind, id, erasure.action)) removal->sweep = erasure.sweep;
+      if (Removal* removal = remove(erasure.kind, id, erasure.action)) removal->sweeps = erasure.sweeps;
     }
     statement_.reset();
     code_.reset();
@@ -426,9 +427,9 @@ class ActionTracer final : public Tracer {
   Removal* remove(Removal::Kind kind, HolderId id, const Action& action) {
     if (!in_release() || trace_.is_new(id) || holder(id).is_generated) return nullptr;
     Removal removal{.kind = kind, .site = site_, .action = action, .holder = id};
-    if (const auto* const drop = action.as<op::DropColumn>()) {
+    if (action.is<op::DropColumn>()) {
       const KnownColumn* known = schema_.column(action.object, action.part);
-      removal.type = known != nullptr && !known->type.empty() ? known->type : drop->type;
+      if (known != nullptr && !known->type.empty()) removal.column = *known;
     }
     if (holder(id).table != id) {
       removal.parts = {id};
@@ -468,7 +469,7 @@ class ActionTracer final : public Tracer {
       // It counts if the values have been copied, which a later part of the statement may still do.
       const auto kind = deletes ? Removal::Kind::kDelete : Removal::Kind::kOverwrite;
       Erasure& erasure = erased_.try_emplace(target, Erasure{kind, action}).first->second;
-      if (!erasure.sweep) erasure.sweep = sweep_of(write, trace_.flows[first]);
+      if (auto sweep = sweep_of(write, trace_.flows[first])) erasure.sweeps.push_back(std::move(*sweep));
     }
   }
 

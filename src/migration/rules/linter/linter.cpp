@@ -21,6 +21,7 @@
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/repeatables/repeatables.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/tool_steps/reads.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/search_path.h"
 #include "migration/schema/types.h"
@@ -194,6 +195,7 @@ class File {
     if (known_.sqlite != nullptr) note_remarks(known_.sqlite->remarks());
     findings_.reserve(findings_.size() + pending_findings_.size());
     tell_what_holds(stage);
+    if (stage == Stage::kPreDeploy || options_.one_phase) tell_missed_writes();
     tell_hidden_characters();
     tell_unused_ignores();
     // Sort by location: a statement's findings were collected rule by rule.
@@ -243,6 +245,19 @@ class File {
       const Action& action = analyses_[remark.statement].actions.front();
       pending_findings_.push_back({&kDropCheckedColumn, std::move(entry), &action, remark.statement});
     }
+  }
+
+  void tell_missed_writes() {
+    const std::vector<ProgramRead> reads = reads_of_program(migration_.up, statements_, analyses_);
+    const auto first =
+        std::ranges::find_if(reads, [&](const ProgramRead& read) { return has_live_rows(read.table, schema_); });
+    if (first == reads.end()) return;
+    Finding finding =
+        make(kMissedWrites, "this tool step reads " + describe(first->table) + " only once, before the deployment", {});
+    finding.question = kMissedWrites.ruling.question;
+    if (!first->statement) return keep(std::move(finding));
+    set_place(finding, *first->statement, 0);
+    keep(std::move(finding), &ignores_[*first->statement]);
   }
 
   void tell_hidden_characters() {

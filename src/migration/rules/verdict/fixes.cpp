@@ -6,6 +6,8 @@
 
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/tool_steps/advice.h"
+#include "migration/source/recorded_reads.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
 #include "migration/stage/unparsed_blocks.h"
@@ -15,8 +17,13 @@ namespace {
 
 constexpr std::size_t kMarkerQuestionsMax = 3;  // for each stage
 
-Fix fix_for_tool_step() {
-  return edit_fix("replace the code that reads rows with SQL, such as one UPDATE, which split can then divide");
+Fix fix_for_tool_step(const Migration& migration) {
+  if (loads_rows(migration.up)) {
+    return edit_fix(
+        "replace the code that reads rows with SQL, such as one UPDATE, or move that code to a migration of its own; "
+        "split can then divide the rest");
+  }
+  return edit_fix("move the schema changes to a migration without a loop or condition, which split can then divide");
 }
 
 Fix marker_fix(std::string_view answer, Stage stage) {
@@ -27,7 +34,9 @@ Fix marker_fix(std::string_view answer, Stage stage) {
 // The fix that avoids the harm, if there is one.
 std::optional<Fix> safe_fix(const Objection& objection, const Migration& migration, const VerdictOptions& options) {
   const bool is_tool_step = migration.up.captured.tool_reason.has_value();
-  if (objection.split_has_recipe) return is_tool_step ? fix_for_tool_step() : fix_by_split(objection, options);
+  if (objection.consequence == Consequence::kBlocksTable && loads_rows(migration.up))
+    return way_to_separate_loop(orm_of(migration));
+  if (objection.split_has_recipe) return is_tool_step ? fix_for_tool_step(migration) : fix_by_split(objection, options);
   const bool needs_original = objection.alternative && objection.alternative->kind == Fix::Kind::kSplit &&
                               migration.step == 0 &&
                               origin_of(options.dialect, migration.up.text) != FileOrigin::kAuthor;
@@ -96,6 +105,10 @@ Fix fix_by_split(const Objection& objection, const VerdictOptions& options) {
 }
 
 Fix ignore_fix(const Objection& objection, std::string_view answer) {
+  if (!objection.file_rules.empty()) {
+    return {Fix::Kind::kIgnore, std::string(answer).append(kAddToFile),
+            "-- syzygy:ignore-file " + objection.file_rules + " because " + std::string(kReasonPlaceholder)};
+  }
   const std::optional<StepSource>& source = objection.source;
   const std::string& names = objection.names_in_reason;
   const std::string comment =
@@ -126,6 +139,10 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   if (objection.archive) fixes.push_back(*objection.archive);
+  if (objection.rule == kMissedWrites.id) {
+    fixes.push_back(way_to_run_program_late());
+    objection.notes.emplace_back(kLaterFillRepairsInserts);
+  }
   if (!asks) {
     if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
@@ -173,7 +190,7 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
   state_late_effects(options.dialect, migration.up, markers.fixes);
   if (markers.fixes.empty()) {
     markers.fixes.push_back(
-        is_tool_step ? fix_for_tool_step()
+        is_tool_step ? fix_for_tool_step(migration)
                      : edit_fix("neither stage suits the whole file, so divide the file into several migrations"));
   } else if (const std::string setting = metadata_of(unknown, "setting"); !setting.empty()) {
     markers.fixes.push_back(

@@ -11,6 +11,7 @@
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
+#include "migration/rules/tool_steps/locks.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/rules/verdict/waivers.h"
 #include "migration/source/orm_facts.h"
@@ -133,6 +134,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   objection.alternative = alternative_to(finding, objection.source.has_value());
   objection.stage = judged.decision.stage;
   objection.answered_in_header = answered;
+  objection.file_rules = &rule == &kMissedWrites ? std::string(rule.id) : finding.merged_rules;
   return objection;
 }
 
@@ -233,7 +235,8 @@ void keep_only_losses(std::vector<Objection>& objections) {
 std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                                          const VerdictOptions& options, std::span<const std::size_t> unwaived = {}) {
   std::map<std::size_t, Judged> all;
-  const LintReport report = lint_with_steps(migrations, pending, hazards_only(options));
+  LintReport report = lint_with_steps(migrations, pending, hazards_only(options));
+  merge_tool_locks(migrations, report);
   for (const auto& [index, decision] : report.decisions) {
     const Migration& migration = migrations[index];
     Judged& judged = all[index];
@@ -268,7 +271,8 @@ std::map<std::size_t, ByStage> try_stages(const std::vector<Migration>& migratio
     for (const std::size_t index : indexes) {
       std::vector<Objection>& objections = outcomes[index][stage] = std::move(judged[index].objections);
       for (Objection& one : judged[index].others) {
-        if (with_unavoidable && one.consequence == Consequence::kFailsRelease) objections.push_back(std::move(one));
+        const bool is_unavoidable = with_unavoidable && one.consequence == Consequence::kFailsRelease;
+        if (is_unavoidable || one.rule == kMissedWrites.id) objections.push_back(std::move(one));
       }
       keep_only_losses(objections);
     }

@@ -81,6 +81,7 @@ struct Objection {
   std::optional<Fix> archive = {};               // for a copy that may be a backup
   std::optional<PendingCopy> pending_copy = {};  // if that is why it stops `migrate`
   std::string names_in_reason = {};  // that an ignore comment must have, because its statement drops several objects
+  std::string file_rules = {};       // if it is about a whole tool step: what its ignore-file comment must name
 
   // Until such a loss is answered, the migration has no other objection, whose fix could cause it.
   [[nodiscard]] bool comes_first() const { return consequence == Consequence::kLosesData && stops_split; }
@@ -114,6 +115,8 @@ struct VerdictOptions {
   Orm orm = Orm::kUnknown;                  // of the project
   std::vector<Migration> repeatables = {};  // see LintOptions
   LintCheckpoints* checkpoints = nullptr;   // see LintOptions
+  // The identifiers in the code of each tool step, by the path of its file. Without them, only its SQL is known.
+  std::map<std::string, std::set<std::string>> program_words = {};
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.
