@@ -350,10 +350,12 @@ TEST(RestatedColumns, CauseNoRefusal) {
   };
   const std::vector<std::string> required =
       files_of(table, "UPDATE t SET a = '' WHERE a IS NULL;" + knex("a", "varchar(9)"));
-  EXPECT_THAT(required, testing::Each(Not(HasSubstr("varchar"))));
+  EXPECT_THAT(required.front(), pre_deploy("column a of t differs"));
+  EXPECT_THAT(required, testing::Each(Not(HasSubstr("ALTER a TYPE"))));
   EXPECT_THAT(required.back(), HasSubstr("SET NOT NULL"));
-  EXPECT_THAT(files_of(table, knex("b", "varchar(20)")),
-              ElementsAre(AllOf(pre_deploy("varchar(20)"), Not(HasSubstr("NULL")))));
+  EXPECT_THAT(
+      files_of(table, knex("b", "varchar(20)")),
+      ElementsAre(AllOf(pre_deploy("varchar(20)"), Not(HasSubstr("ALTER b SET")), Not(HasSubstr("ALTER b DROP")))));
 }
 
 TEST(RestatedColumns, BecomeRequiredAfterTheirNewDefaultAndType) {

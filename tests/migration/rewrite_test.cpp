@@ -133,7 +133,7 @@ TEST(Split, DoesNotPartWhatHoldsOnlyTogether) {
                        "k::text::e; ALTER TABLE t ADD m e; DROP TYPE f"),
               HasSubstr("would still need that type"));
   EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b DROP NOT NULL; ALTER TABLE t ALTER b SET NOT NULL"),
-              HasSubstr("remove both"));
+              HasSubstr("IF NOT live.attnotnull"));
   EXPECT_THAT(split_of("", "ALTER TABLE t ALTER b SET NOT NULL"), HasSubstr("split rewrites none"));
 }
 

@@ -122,7 +122,7 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   flags->each("--default", args.bridging_defaults,
               "Temporary default for a NOT NULL column during the deployment: [[TABLE.]COLUMN=]EXPRESSION");
   flags->each("--stage", args.answers, "Answer split's question about a stage; LINE=STAGE answers one of several")
-      ->type_name("TEXT:{post_deploy,pre_deploy}");
+      ->type_name("TEXT:{both,post_deploy,pre_deploy}");
   flags->each("--reverse", args.reverses,
               "Copy new code's writes back to an old column during the deployment: [TABLE.]COLUMN = EXPRESSION");
   flags->each("--fill", args.fills,

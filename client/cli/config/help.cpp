@@ -130,7 +130,7 @@ Options:
   --database TEXT       Read the tables from this database, instead of from the earlier migrations
 
 Answers to its questions, for one FILE:
-  --stage STAGE         Run a statement before or after the deployment: pre_deploy or post_deploy
+  --stage STAGE         Run a statement before or after the deployment: pre_deploy, post_deploy or both
   --default TEXT        The value of a required column in rows that a release inserts without it: COLUMN=EXPRESSION
   --fill TEXT           Whether a new column follows the column that it is filled from: COLUMN=follow, once or existing
   --reverse TEXT        How to compute an old column from the new ones, for old code: "COLUMN = EXPRESSION"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "migration/rewrite/pieces/both_stages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/generated/pattern.h"
@@ -42,7 +43,8 @@ std::unexpected<Error> Context::not_taken_apart() const {
 }
 
 std::unexpected<Error> Context::ask_for_stage(const std::string& why) const {
-  return ask("this statement " + why, "Should this statement run before or after the deployment?", either_stage());
+  return ask("this statement " + why, "Should this statement run before or after the deployment?",
+             with_both_stages(*this, either_stage()));
 }
 
 std::string Context::name_of_table(const ObjectName& table) const {

@@ -55,7 +55,11 @@ struct Memory {
   std::set<std::string> copies;                             // the new names of renamed columns
   std::map<std::string, std::string> moved;                 // the values of new columns that are also copied back
   std::set<std::string> exported;                           // old columns that move to another table
+  std::set<std::string> looked_up;                          // new columns that a trigger looks up for each insert
+  std::set<std::string> finished;                           // columns whose early fills have been repeated
   std::vector<std::string> decisions;                       // see SplitResult
+  std::size_t released_with = 0;                            // likewise
+  std::set<std::size_t> unfinished;  // the statements that run once before the deployment, and cover no later row
 };
 
 struct Context {

@@ -15,4 +15,9 @@ namespace syzygy::migration {
 void find_missing_steps(const std::vector<Migration>& migrations, const VerdictOptions& options,
                         ReleaseVerdict& verdict);
 
+// Adds the answer --stage both, which no marker can give, to the questions about a stage for which `split` offers it.
+// REQUIRES: the same.
+void offer_both_stages(const std::vector<Migration>& migrations, const VerdictOptions& options,
+                       ReleaseVerdict& verdict);
+
 }  // namespace syzygy::migration

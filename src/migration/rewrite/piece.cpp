@@ -37,6 +37,11 @@ bool names_any(const Action& action, std::span<const std::string> columns) {
   return std::ranges::find_first_of(named, columns) != named.end();
 }
 
+bool may_read_other_rows(const Action& action) {
+  const auto* const update = action.as<op::Update>();
+  return update != nullptr && (update->reads_rows || std::ranges::count(update->inputs, "") > 0);
+}
+
 Action action_on(Operation operation, const ObjectName& table, std::string part) {
   Action action(std::move(operation), table);
   action.part = std::move(part);

@@ -56,7 +56,7 @@ struct Piece {
     kEndsBridge,     // removes a bridge, on which the previous release relies
     kSwaps,          // ends a bridge by replacing a column with its converted copy
     kCleansEarly,    // runs a cleanup before the deployment, although its constraint follows it
-    kRepeats,        // repeats a pre-deploy piece, so later statements do not depend on it
+    kRepeats,        // repeats or ends a pre-deploy piece, so later statements do not depend on it
     // Set by the schedule.
     kRetiresOverload,    // drops a routine whose calls cannot be confused with those of its other overloads
     kAddsUsedEnumValue,  // a later piece uses the value, which it cannot do in the same transaction
@@ -138,6 +138,9 @@ std::string described(const Action& action);
 
 // Whether the action changes one of the columns.
 bool names_any(const Action& action, std::span<const std::string> columns);
+
+// Whether it is an UPDATE with a join, a subquery or an unknown function.
+bool may_read_other_rows(const Action& action);
 
 // An action of that kind on a column or constraint of the table.
 Action action_on(Operation operation, const ObjectName& table, std::string part);

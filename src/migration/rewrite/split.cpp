@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -10,12 +11,15 @@
 #include "migration/rewrite/choose/restate.h"
 #include "migration/rewrite/choose/rewriter.h"
 #include "migration/rewrite/choose/safe_stages.h"
+#include "migration/rewrite/choose/spelling.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/patterns/disabled_triggers.h"
 #include "migration/rewrite/patterns/enum_replacement.h"
 #include "migration/rewrite/questions/further_questions.h"
+#include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rewrite/schedule/draft_checks.h"
 #include "migration/rewrite/schedule/late_archives.h"
+#include "migration/rewrite/schedule/late_triggers.h"
 #include "migration/rewrite/schedule/opened_rows.h"
 #include "migration/rewrite/schedule/renames_in_routines.h"
 #include "migration/rewrite/schedule/schedule.h"
@@ -43,7 +47,7 @@ std::optional<Stage> authors_stage(const Migration& migration, const SplitOption
 }
 
 bool names_stage(const SplitOptions& options, Stage stage) {
-  return std::ranges::any_of(options.answers, [&](const auto& answer) { return answer.second.stage == stage; });
+  return std::ranges::any_of(options.answers, [&](const auto& answer) { return answer.second.names(stage); });
 }
 
 // Of a statement that the author has written, and that cannot run in a transaction.
@@ -173,6 +177,7 @@ class Splitter {
     draft_.classified =
         classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
     if (!draft_.options.unclear) use_context();
+    keep_triggers_until_drops(draft_);
     if (draft_.options.writes_steps && !draft_.options.organize) take_safe_stages(draft_);
     return {};
   }
@@ -201,6 +206,7 @@ class Splitter {
     assign_stages(draft_.pieces, draft_.schema);
     SYZYGY_TRY(drop_impossible_repeats());
     SYZYGY_TRY(check_stages(draft_));
+    std::ranges::move(batch_answered_changes(draft_), std::back_inserter(notes_));
     assign_rounds(draft_.pieces, draft_.schema);
     group_into_files();
     return check_files(draft_);
@@ -356,6 +362,7 @@ class Splitter {
       for (Piece& piece : pieces) add_piece(i, std::move(piece), rewriter.schema());
     }
     recipes_decisions_ = rewriter.decisions();
+    draft_.released_with = std::max(draft_.released_with, rewriter.released_with());
     keep_given_defaults();
     leave_dropped_incomplete();
     return {};
@@ -401,7 +408,15 @@ class Splitter {
 
   Result<void> drop_impossible_repeats() {
     for (std::size_t i = draft_.pieces.size(); i-- > 0;) {
-      if (!draft_.pieces[i].is(Piece::Role::kRepeats) || can_repeat(draft_.pieces, draft_.pieces[i])) continue;
+      const Piece& piece = draft_.pieces[i];
+      if (!piece.is(Piece::Role::kRepeats) || !piece.subject().is<op::Write>() || can_repeat(draft_.pieces, piece))
+        continue;
+      if (draft_.options.runs_twice(draft_.up.statements[piece.statement].place.line)) {
+        return draft_.refuse(
+            piece.statement, "SPLIT_REFUSED",
+            "this statement cannot run in both stages, because the migration removes something that it may use",
+            either_stage());
+      }
       if (std::ranges::count(unasked_cleanups(), draft_.pieces[i].statement) > 0)
         return ask_about_early_cleanup(draft_.pieces[i].statement);
       notes_.push_back(draft_.place(draft_.pieces[i].statement) +
@@ -493,8 +508,7 @@ std::optional<SplitResult> without_batched_constants(const Migration& migration,
   return split ? std::optional(std::move(*split)) : std::nullopt;
 }
 
-Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
-  if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
+Result<SplitResult> split_as_spelled(const Migration& migration, const Schema& before, const SplitOptions& options) {
   // Each statement keeps its place in the file, unless it may be what causes a refusal.
   auto split = Splitter(migration, before, options).split();
   if (split) return split;
@@ -503,6 +517,12 @@ Result<SplitResult> split_statements_of(const Migration& migration, const Schema
   if (split) return split;
   if (auto unbatched = without_batched_constants(migration, before, options)) return std::move(*unbatched);
   return splitter.blame_early_cleanup(std::move(split.error()), options);
+}
+
+Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
+  if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
+  return in_best_spelling(migration, before, options,
+                          [&](const SplitOptions& spelled) { return split_as_spelled(migration, before, spelled); });
 }
 
 // Some recipes replace the author's statements, with which those of a down migration could then not be matched.
@@ -530,6 +550,15 @@ const char* why_indivisible(const Migration& migration) {
 
 Result<SplitResult> split_migration(const Migration& migration, const Schema& before, const SplitOptions& options) {
   SYZYGY_TRY(check_reverses(migration, options));
+  const bool asks_for_both = std::ranges::any_of(options.answers | std::views::values, &LineAnswer::both);
+  if (asks_for_both && (why_indivisible(migration) != nullptr || has_own_transactions(options.dialect, migration.up))) {
+    return std::unexpected(error_with(
+        "SPLIT_REFUSED",
+        {.file = migration.up.path,
+         .problem = "--stage both cannot repeat a statement of this migration",
+         .fixes = {edit_fix(
+             "put the statement in an ordinary SQL migration, without BEGIN, COMMIT or -- syzygy:backfill")}}));
+  }
   if (const char* why = why_indivisible(migration)) return SplitResult{.parts = {}, .why_not = why, .notes = {}};
   auto split = split_statements_of(migration, before, options);
   if (!split && options.writes_steps && split.error().metadata.contains("implied_by_steps")) {

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,6 +36,9 @@ struct LineAnswer {
   Stage stage = Stage::kPreDeploy;
   bool places = true;        // recipes may use it; otherwise it only confirms the stage that they choose
   bool settles_keys = true;  // it also answers the verdict's questions about keys and constraints
+  bool both = false;         // the statement runs before the deployment, and again after it; see pieces/both_stages.h
+
+  [[nodiscard]] bool names(Stage other) const { return both || stage == other; }
 };
 
 struct SplitOptions {
@@ -67,6 +71,11 @@ struct SplitOptions {
   bool batches_constants = true;  // see pieces/constant_fills.h
   // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
   std::span<const GeneratedStep> written_steps = {};
+  bool has_new_recipes = true;  // false: only those whose absence a released `migrate` refuses; see missing_steps.h
+  bool is_respelled = false;    // set by choose/spelling.h
+  bool is_later_part = false;   // of a file with its own transactions, so `earlier` is not all that precedes it
+  bool both = false;            // --stage both without a line, until with_scoped_answers() has found its lines
+  std::set<std::size_t> oversized = {};  // the lines whose statements `check` rejects for their size
 
   [[nodiscard]] bool has_written(std::string_view text) const {
     return std::ranges::any_of(written_steps, [&](const GeneratedStep& step) { return step.up.text.contains(text); });
@@ -77,6 +86,7 @@ struct SplitOptions {
     const auto answer = answers.find(line);
     return answer != answers.end() && answer->second.places ? answer->second.stage : unclear;
   }
+  [[nodiscard]] bool runs_twice(std::size_t line) const { return answers.contains(line) && answers.at(line).both; }
 };
 
 // The value of --default. `column` may be empty.

@@ -8,7 +8,7 @@ syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
   postgres/definition_text.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   conflict_target.cpp edits.cpp positional_use.cpp row_copies.cpp split_output.cpp own_conditions.cpp update_text.cpp
-  analysis_cache.cpp row_expression.cpp typed_literals.cpp trigger_text.cpp row_writes.cpp generated/moved_columns.cpp
+  analysis_cache.cpp row_expression.cpp row_lookup.cpp typed_literals.cpp trigger_text.cpp row_writes.cpp generated/moved_columns.cpp
   batch_key.cpp white_space.cpp existence_tests.cpp table_copy.cpp generated/guarded_fills.cpp generated/child_fill.cpp dynamic_sql.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite::SQLite3)
 

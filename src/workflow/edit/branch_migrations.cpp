@@ -8,6 +8,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"
+#include "migration/sql/keywords.h"
 #include "workflow/check/stale_steps.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
@@ -31,6 +32,17 @@ std::set<std::string> needing_split(const Config& config, const migration::Listi
   return paths;
 }
 
+// Such a file may need an earlier fill to run again first, or it would delete the rows that old code has inserted.
+bool deletes_nulls_late(const Config& config, const migration::Script& script) {
+  const migration::Dialect dialect = dialect_of(config);
+  if (!config.steps_files || script.stage != Stage::kPostDeploy) return false;
+  const auto statements = statements_of(dialect, script);
+  return statements && std::ranges::any_of(*statements, [&](const migration::Statement& statement) {
+           return migration::begins_with(dialect, statement.text, {"DELETE"}) &&
+                  migration::find_keyword(dialect, statement.text, "NULL") != std::string::npos;
+         });
+}
+
 std::string_view without_number(std::string_view name) {
   return name.substr(std::min(name.find_first_not_of(".V0123456789"), name.size()));
 }
@@ -48,7 +60,8 @@ Result<std::vector<std::filesystem::path>> migrations_to_split(const Config& con
   for (const migration::Migration& one : migrations) {
     const std::string name = name_in(listing, one.up);
     const bool is_corrected = branch.changed.contains(name) && migration::is_amended(one.up) && one.steps_file;
-    const bool is_new = branch.added.contains(name) && (one.steps_file || !one.up.stage);
+    const bool is_new =
+        branch.added.contains(name) && (one.steps_file || !one.up.stage || deletes_nulls_late(config, one.up));
     if (is_new || is_corrected || chosen.contains(one.up.path)) files.emplace_back(one.up.path);
   }
   return files;

@@ -82,7 +82,7 @@ Draft SplitDrafts::draft_of(const migration::SplitOptions& options, const SplitA
     assumed.record_stage = true;
     auto split = SYZYGY_TRY(split_migration(input_, of_.schema.directory, assumed));
     auto draft = SYZYGY_TRY(laid_out(std::move(split), assumed, answers));
-    return std::move(draft.verdict);
+    return with_batches(std::move(draft), assumed, answers).verdict;
   };
   const auto scoped = migration::with_scoped_answers(input_, options, attempt);
   if (!scoped) return refused(scoped.error());
@@ -97,9 +97,24 @@ Draft SplitDrafts::draft_of(const migration::SplitOptions& options, const SplitA
       offer_unsplit_stages(one, of_.migration, written_, options, of_.project);
     return refused(split.error().reason, std::move(questions));
   }
-  if (auto note = note_on_shared_answer(input_, options, *scoped)) split->notes.push_back(*note);
-  auto draft = laid_out(std::move(*split), *scoped, answers);
-  return draft ? std::move(*draft) : refused(draft.error());
+  auto whole = laid_out(std::move(*split), *scoped, answers);
+  if (!whole) return refused(whole.error());
+  Draft draft = with_batches(std::move(*whole), *scoped, answers);
+  if (auto note = note_on_shared_answer(input_, options, *scoped)) draft.split.notes.push_back(*note);
+  return draft;
+}
+
+// The verdict decides which statements are too large, so the project's severities and ignore comments count. Separate
+// files get no batches, because another tool may run them.
+Draft SplitDrafts::with_batches(Draft whole, migration::SplitOptions options, const SplitAnswers& answers) const {
+  if (!writes_steps_ || options.dialect != migration::Dialect::kPostgres || whole.verdict.oversized.empty())
+    return whole;
+  options.oversized = whole.verdict.oversized;
+  auto split = split_migration(input_, of_.schema.directory, options);
+  if (!split) return whole;
+  auto batched = laid_out(std::move(*split), options, answers);
+  if (!batched || batched->verdict.refusals.size() > whole.verdict.refusals.size()) return whole;
+  return std::move(*batched);
 }
 
 Result<Draft> SplitDrafts::laid_out(migration::SplitResult split, const migration::SplitOptions& options,

@@ -42,6 +42,7 @@ class SplitDrafts {
  private:
   [[nodiscard]] Result<migration::SplitOptions> options_with(const SplitAnswers& answers) const;
   [[nodiscard]] Draft draft_of(const migration::SplitOptions& options, const SplitAnswers& answers) const;
+  [[nodiscard]] Draft with_batches(Draft whole, migration::SplitOptions options, const SplitAnswers& answers) const;
   [[nodiscard]] Result<Draft> laid_out(migration::SplitResult split, const migration::SplitOptions& options,
                                        const SplitAnswers& answers) const;
   [[nodiscard]] Result<std::vector<migration::LaidFile>> steps_file_of(const migration::SplitResult& split,

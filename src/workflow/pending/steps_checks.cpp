@@ -100,7 +100,9 @@ migration::VerdictOptions verdict_options(const Config& config) {
 migration::ReleaseVerdict project_verdict(const std::vector<migration::Migration>& migrations,
                                           const std::vector<bool>& pending, const migration::VerdictOptions& options) {
   migration::ReleaseVerdict verdict = migration::judge_release(migrations, pending, options);
-  if (options.blocking) migration::find_missing_steps(migrations, options, verdict);
+  if (!options.blocking) return verdict;
+  migration::find_missing_steps(migrations, options, verdict);
+  migration::offer_both_stages(migrations, options, verdict);
   return verdict;
 }
 

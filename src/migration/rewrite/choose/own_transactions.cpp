@@ -127,6 +127,7 @@ class TransactionSplitter {
     const Migration part = part_of_file(first, end);
     std::vector<SplitPart> parts;
     if (!block) {
+      options_.is_later_part = first > 0;
       auto split = SYZYGY_TRY(split_migration(part, directory_, options_));
       parts = std::move(split.parts);
       rewritten_ = rewritten_ || !parts.empty();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "base/text.h"
@@ -51,6 +52,13 @@ Result<bool> apply_pattern(const Pattern& pattern, const SplitDraft& draft, std:
 std::string drop_sql(const SplitDraft& draft, const Action& drop) {
   return "DROP " + to_upper(to_string(drop.object.kind)) + (drop.if_exists ? " IF EXISTS " : " ") +
          name_beside(draft, drop.object, drop.object.name) + (drop.cascade ? " CASCADE" : "");
+}
+
+std::vector<Restated> as_restated(const Half& half) {
+  std::vector<Restated> statements;
+  for (std::size_t i = half.first; i < half.last; ++i)
+    statements.push_back({half.statements[i], half.analyses[i], half.chunks.statements[i], std::nullopt});
+  return statements;
 }
 
 void replace_statements(Half& half, std::vector<Restated> statements) {
@@ -132,17 +140,43 @@ std::vector<Restated> divided(const SplitDraft& draft, const Restated& original)
   return parts;
 }
 
+std::vector<const Action*> in_execution_order(const Analysis& analysis) {
+  std::vector<const Action*> actions = in_order(analysis);
+  if (!analysis.alters_table) return actions;
+  const auto is_constraint = [](const Action* action) { return action->is<op::AddConstraint, op::SetNotNull>(); };
+  const auto rank = [](const Action* action) {
+    const bool sets_default = action->is<op::SetDefault>() && !action->is<op::AddIdentity>();
+    const bool key =
+        constraint_kind(*action) == ConstraintKind::kUnique || constraint_kind(*action) == ConstraintKind::kPrimaryKey;
+    return std::tuple(!sets_default, !key, action->is<op::ValidateConstraint>(), action->position);
+  };
+  std::ranges::sort(std::ranges::find_if(actions, is_constraint), actions.end(), {}, rank);
+  return actions;
+}
+
 bool has_down_statements(const Migration& migration) {
   return migration.down && !from_first_token(Dialect::kPostgres, migration.down->text).empty();
 }
 
+Respelling try_spellings(const SplitDraft& draft) {
+  std::vector<Restated> statements = as_restated(draft.up);
+  PatternReport unused;
+  Respelling respelling = Respelling::kNone;
+  for (const Pattern* pattern : kSpellings) {
+    if (!apply_pattern(*pattern, draft, statements, unused).value_or(false)) continue;
+    if (pattern != &kSubcommands) return Respelling::kChanges;
+    respelling = Respelling::kSeparates;
+  }
+  return respelling;
+}
+
 Result<void> restate(SplitDraft& draft) {
-  std::vector<Restated> statements;
-  for (std::size_t i = draft.up.first; i < draft.up.last; ++i)
-    statements.push_back({draft.up.statements[i], draft.up.analyses[i], draft.up.chunks.statements[i], std::nullopt});
+  std::vector<Restated> statements = as_restated(draft.up);
+  std::vector<const Pattern*> patterns(kPatterns.begin(), kPatterns.end());
+  if (draft.options.is_respelled) patterns.insert(patterns.begin(), kSpellings.begin(), kSpellings.end());
   PatternReport report;
   bool changed = false;
-  for (const Pattern* pattern : kPatterns) {
+  for (const Pattern* pattern : patterns) {
     const bool applied = SYZYGY_TRY(apply_pattern(*pattern, draft, statements, report));
     changed = changed || applied;
     for (const Declined& one : std::exchange(report.declined, {}))

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -49,7 +50,16 @@ std::pair<std::size_t, std::size_t> extent_of(const Restated& statement, const A
 // Keeps the statement's comments.
 void change_text(const SplitDraft& draft, Restated& statement, const std::string& text);
 
+// The order in which PostgreSQL runs the subcommands of an ALTER TABLE. Among those that in_order() ranks equally,
+// defaults go first because they are pre-deploy, and keys precede the foreign keys that may reference them.
+std::vector<const Action*> in_execution_order(const Analysis& analysis);
+
 bool has_down_statements(const Migration& migration);
+
+// What the patterns of kSpellings do to a migration.
+enum class Respelling : std::uint8_t { kNone, kSeparates, kChanges };
+// REQUIRES: as restate().
+Respelling try_spellings(const SplitDraft& draft);
 
 // Changes SplitDraft::up. REQUIRES: its names are qualified. Errors: SPLIT_STAGE_NEEDED.
 Result<void> restate(SplitDraft& draft);

@@ -1,11 +1,14 @@
 #include "migration/rewrite/choose/rewriter.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
+#include "migration/rewrite/choose/restate.h"
+#include "migration/rewrite/pieces/both_stages.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/pieces/lookup_triggers.h"
 #include "migration/rewrite/pieces/moved_pieces.h"
+#include "migration/rewrite/pieces/required_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/common/messages.h"
@@ -20,22 +23,6 @@ using recipes::Context;
 using recipes::Replacement;
 
 bool is_postgres(const Context& context) { return context.options.dialect == Dialect::kPostgres; }
-
-// The order in which PostgreSQL runs the subcommands of an ALTER TABLE. Among those that in_order() ranks equally,
-// defaults go first because they are pre-deploy, and keys precede the foreign keys that may reference them.
-std::vector<const Action*> in_execution_order(const Analysis& analysis) {
-  std::vector<const Action*> actions = in_order(analysis);
-  if (!analysis.alters_table) return actions;
-  const auto is_constraint = [](const Action* action) { return action->is<op::AddConstraint, op::SetNotNull>(); };
-  const auto rank = [](const Action* action) {
-    const bool sets_default = action->is<op::SetDefault>() && !action->is<op::AddIdentity>();
-    const bool key =
-        constraint_kind(*action) == ConstraintKind::kUnique || constraint_kind(*action) == ConstraintKind::kPrimaryKey;
-    return std::tuple(!sets_default, !key, action->is<op::ValidateConstraint>(), action->position);
-  };
-  std::ranges::sort(std::ranges::find_if(actions, is_constraint), actions.end(), {}, rank);
-  return actions;
-}
 
 // Generated statements would fail where the original one does nothing.
 Replacement keep_conditional(const Context& context, const Action& action) {
@@ -161,6 +148,21 @@ Rewriter::Rewriter(const SplitOptions& options, const Schema& schema, const Sche
 
 Result<Pieces> Rewriter::pieces_of(std::size_t statement, const ClassifiedStatement& classified) {
   const Context context = context_of(statement);
+  Pieces pieces = SYZYGY_TRY(rewrite(context, classified));
+  if (!is_postgres(context) || options_.organize) return pieces;
+  recipes::note_unfinished_fill(context, pieces);
+  recipes::add_lookup_triggers(context, pieces);
+  SYZYGY_TRY(recipes::finish_fills_before(context, pieces));
+  return pieces;
+}
+
+Result<Pieces> Rewriter::rewrite(const Context& context, const ClassifiedStatement& classified) {
+  if (recipes::is_answered_with_both(context, classified)) {
+    Pieces runs = SYZYGY_TRY(recipes::run_in_both_stages(context));
+    SYZYGY_TRY(recipes::check_moved(context));
+    schema_.apply(context.analysis);
+    return take_apart(context, classified, {{.action = 0, .pieces = std::move(runs)}});
+  }
   auto commands = SYZYGY_TRY(run_recipes(context, classified));
   SYZYGY_TRY(recipes::check_moved(context));
   const bool is_rewritten = std::ranges::any_of(commands, [](const Command& one) { return one.pieces.has_value(); });

@@ -36,6 +36,7 @@ class Rewriter {
   // After the statements that pieces_of() has seen.
   [[nodiscard]] const Schema& schema() const { return schema_; }
   [[nodiscard]] const std::vector<std::string>& decisions() const { return memory_.decisions; }
+  [[nodiscard]] std::size_t released_with() const { return memory_.released_with; }
 
   // REQUIRES: called for each statement in order. Errors: as split_migration().
   Result<Pieces> pieces_of(std::size_t statement, const ClassifiedStatement& classified);
@@ -51,6 +52,7 @@ class Rewriter {
   };
 
   recipes::Context context_of(std::size_t statement);
+  Result<Pieces> rewrite(const recipes::Context& context, const ClassifiedStatement& classified);
   // Returns them in the order of their execution.
   Result<std::vector<Command>> run_recipes(const recipes::Context& context, const ClassifiedStatement& classified);
   Result<Pieces> take_apart(const recipes::Context& context, const ClassifiedStatement& classified,

@@ -28,7 +28,6 @@ class SafeStages {
     const std::optional<Proof> fill = of_constant_fill(statement);  // follow() forgets a column that is filled
     unreleased_.follow(draft_.up.statements[statement].text, analysis, draft_.directory);
     note_unasked_drops(analysis);
-    note_used_constants(analysis);
     if (draft_.answer_for(statement) == Stage::kPostDeploy || draft_.up.prepared.contains(statement)) return;
     std::vector<Proof> proofs;
     for (const Action& action : analysis.actions) {
@@ -66,15 +65,6 @@ class SafeStages {
       if (!drops_values(action)) continue;
       draft_.released_with = std::max({draft_.released_with, unreleased_.distance_to(action.object),
                                        unreleased_.distance_to(action.object, action.part)});
-    }
-  }
-
-  // SET NOT NULL repeats the constant of an earlier migration, so its steps are out of date once that changes.
-  void note_used_constants(const Analysis& analysis) {
-    for (const Action& action : analysis.actions) {
-      const auto constant = unreleased_.constants.find(apart_key(action.object, action.part));
-      if (action.is<op::SetNotNull>() && constant != unreleased_.constants.end())
-        draft_.released_with = std::max(draft_.released_with, constant->second.distance);
     }
   }
 

@@ -5,14 +5,13 @@
 
 #include "migration/rewrite/piece.h"
 #include "migration/rewrite/schedule/bridged_tables.h"
-#include "migration/rewrite/sql/conversion.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/types.h"
 #include "migration/source/checkpoints.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/keywords.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/references.h"
 
 namespace syzygy::migration {
 namespace {
@@ -38,24 +37,26 @@ void forget_named_in(const std::string& sql, Unreleased& unreleased, const std::
   });
 }
 
-void follow_values(const std::string& statement, const Action& action, const Schema& before, Unreleased& unreleased) {
-  if (action.is<op::AlterColumnType, op::DropColumn, op::RenameColumn>()) {
-    const std::string key = apart_key(action.object, action.part);
-    unreleased.constants.erase(key);
-    if (const auto added = unreleased.additions.find(key); added != unreleased.additions.end())
-      added->second.is_null = false;
-  }
-  if (!action.is<op::Update>()) return;
-  for (const std::string& column : columns_of(action)) unreleased.constants.erase(apart_key(action.object, column));
-  const auto update = unreleased.additions.empty() ? std::nullopt : read_update_text(statement);
-  if (!update || !update->is_simple || !update->condition.empty()) return;
-  for (const UpdateText::Assignment& one : update->assignments) {
-    const Conversion value = analyze_conversion(before, action.object, one.value, "text");
-    if (!unreleased.is_null(action.object, one.column) || !value.columns.empty() || value.has_subquery ||
-        !value.functions.empty())
-      continue;
-    unreleased.constants[apart_key(action.object, one.column)] = {one.value,
-                                                                  unreleased.distance_to(action.object, one.column)};
+void follow_values(const Action& action, Unreleased& unreleased) {
+  if (!action.is<op::AlterColumnType, op::DropColumn, op::RenameColumn>()) return;
+  const auto added = unreleased.additions.find(apart_key(action.object, action.part));
+  if (added != unreleased.additions.end()) added->second.is_null = false;
+}
+
+// `late` is the late_sql() of the statement's migration.
+void note_early_fills(const std::string& statement, const Analysis& analysis, const std::string& late,
+                      std::size_t distance, const Schema& before, Unreleased& unreleased) {
+  unreleased.fills.follow(analysis);
+  const Action& update = analysis.actions.front();
+  const ObjectName& table = update.object;
+  if (!update.is<op::Update>() || analysis.actions.size() > 1 || analysis.is_block) return;
+  for (const std::string& column : columns_of(update)) {
+    const std::size_t added = unreleased.distance_to(table, column);
+    const bool has_default = added > 0 && !unreleased.is_null(table, column);
+    if (has_default || columns_set_by(Dialect::kPostgres, late, table.name).contains(column)) continue;
+    // Otherwise a trigger may fill it until after the deployment.
+    const bool is_only_source = added > 0 && !late.contains(column);
+    unreleased.fills.add({table, column, statement, std::max(distance, added), is_only_source}, update, before);
   }
 }
 
@@ -89,7 +90,7 @@ bool Unreleased::is_null(const ObjectName& table, const std::string& column) con
 void Unreleased::follow(const std::string& statement, const Analysis& analysis, const Schema& before) {
   for (const Action& action : analysis.actions) {
     const std::size_t distance = distance_to(action.table());
-    follow_values(statement, action, before, *this);
+    follow_values(action, *this);
     if (action.is<op::Opaque, op::Unknown>()) additions.clear();
     if (action.is<op::RenameObject>() && distance > 0 && !was_known(before, name_after(action)))
       additions[apart_key(name_after(action), "")] = {new_name_of(action), distance};
@@ -133,10 +134,12 @@ Unreleased find_unreleased(std::span<const Migration> earlier, std::size_t count
               action.part, distance,
               starts_null(action) && default_of_domain(schema, action.get<op::AddColumn>().type) == DefaultKind::kNone};
       }
+      note_early_fills((*statements)[i].text, analyses[i], late, distance, schema, found);
       found.follow((*statements)[i].text, analyses[i], schema);
       schema.apply(analyses[i]);
     }
     forget_named_in(late, found);
+    found.fills.end_migration();
     if (!found.additions.empty()) found.paths.insert(migration.up.path);
   }
   return found;

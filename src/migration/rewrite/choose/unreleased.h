@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "migration/rewrite/choose/early_fills.h"
 #include "migration/source/source.h"
 #include "migration/stage/stage.h"
 
@@ -21,15 +22,10 @@ struct Unreleased {
     std::size_t distance = 0;  // of the migration that creates it; 1 is the previous one
     bool is_null = false;      // it is a column that has no value in any row
   };
-  // What an UPDATE has given every row of such a column. Old code's later inserts lack it.
-  struct Constant {
-    std::string value;
-    std::size_t distance = 0;  // of the column
-  };
 
   std::map<std::string, Addition> additions = {};  // objects, and columns of other tables, by apart_key()
   std::set<std::string> paths = {};                // of those migrations
-  std::map<std::string, Constant> constants = {};  // by apart_key()
+  EarlyFills fills = {};                           // of all migrations of the branch
 
   // Zero if it may be in use.
   [[nodiscard]] std::size_t distance_to(const ObjectName& object, const std::string& column = {}) const;

@@ -7,12 +7,20 @@
 
 namespace syzygy::migration {
 
-extern const Pattern kNoOps, kGuardedBlocks, kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions,
-    kRenamedIndexes, kPostponedRenames, kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers,
-    kReplacedIndexes;
+extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kReleasedNoOps, kGuardedBlocks,
+    kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes, kPostponedRenames,
+    kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
+
+// These run first, and write what frameworks spell in different ways in one way. See choose/spelling.h.
+inline constexpr std::array kSpellings = {
+    &kSubcommands,        // of one ALTER TABLE
+    &kNullDefaults,       // ADD COLUMN ... DEFAULT NULL
+    &kNoOps,              // a column's type, default or nullability, restated
+    &kTemporaryDefaults,  // changed above the UPDATE that fills the column
+};
 
 inline constexpr std::array kPatterns = {
-    &kNoOps,               // a column's type, default or nullability, restated
+    &kReleasedNoOps,       // without a guard, as in the steps of 0.5.0
     &kGuardedBlocks,       // DO blocks that only test for existence
     &kConditionalColumns,  // ADD COLUMN IF NOT EXISTS
     &kConditionalTables,   // CREATE TABLE IF NOT EXISTS

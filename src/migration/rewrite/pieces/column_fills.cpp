@@ -9,6 +9,7 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/derived_pieces.h"
 #include "migration/rewrite/pieces/moved_pieces.h"
+#include "migration/rewrite/pieces/required_fills.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/fails_release/stale_fill.h"
@@ -177,6 +178,9 @@ std::optional<Pieces> fill_with_constant(const Context& context, const Action& a
                             obstacle_in(action));
     update.rank = Piece::Rank::kPrincipal;
     update.acts_as = context.analysis_of(action);
+    // The constant is a lookup's fallback. As a default, it would keep old code's inserts from being looked up.
+    if (context.memory.looked_up.contains(apart_key(action.object, name)))
+      return Pieces{std::move(update), fill_nulls_late(context, action.object, name, value)};
   }
   Pieces pieces{set_default_piece(context, Stage::kPreDeploy, added, value), std::move(update)};
   context.memory.filled[apart_key(action.object, name)] = is_final ? Stage::kPreDeploy : Stage::kPostDeploy;

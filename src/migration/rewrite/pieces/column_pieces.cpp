@@ -1,9 +1,14 @@
 #include "migration/rewrite/pieces/column_pieces.h"
 
+#include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
+#include "migration/sql/edits.h"
+#include "migration/sql/own_conditions.h"
+#include "migration/sql/postgres/tree.h"
+#include "migration/sql/postgres_parser.h"
 
 namespace syzygy::migration::recipes {
 
@@ -16,6 +21,23 @@ Piece drop_default_piece(const Context& context, const Action& column, const std
   return auxiliary_piece(Stage::kPostDeploy, 0, context.alter_column(column) + " DROP DEFAULT",
                          obstacle_in(action_on(op::DropDefault{}, column.object, column.part)),
                          context.alter_column(column) + " SET DEFAULT " + value);
+}
+
+std::optional<std::string> only_where_null(const std::string& statement, const std::vector<std::string>& columns) {
+  const auto tree = parse_postgres(statement);
+  if (!tree) return std::nullopt;
+  const JsonValue& update = postgres::child(tree->root(), "UpdateStmt");
+  if (update.empty() || update.contains("returningClause")) return std::nullopt;
+  const JsonValue& relation = postgres::child(update, "relation");
+  const std::string table = relation.contains("alias") ? postgres::text(postgres::child(relation, "alias"), "aliasname")
+                                                       : postgres::text(relation, "relname");
+  std::vector<std::string> missing;
+  for (const std::string& column : columns) {
+    if (!may_select_complete_rows(statement, postgres::view(relation, "relname"), {column})) continue;
+    missing.push_back(sql_name(table) + "." + sql_name(column) + " IS NULL");
+  }
+  if (missing.empty()) return statement;
+  return with_restriction(statement, join_text(missing, " AND "));
 }
 
 Piece second_pass(const Context& context, const Action& action, const std::string& sql) {

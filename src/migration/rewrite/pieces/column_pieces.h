@@ -12,6 +12,9 @@ Piece set_default_piece(const Context& context, Stage stage, const Action& colum
 // After the deployment. `value` is the default that the down migration restores.
 Piece drop_default_piece(const Context& context, const Action& column, const std::string& value);
 
+// The UPDATE, restricted to rows in which all of `columns` are NULL; unchanged if it already is. Nullopt if it is not a
+// plain UPDATE.
+std::optional<std::string> only_where_null(const std::string& statement, const std::vector<std::string>& columns);
 // A post-deploy statement for the few rows that an earlier run has left, which needs no batches.
 Piece second_pass(const Context& context, const Action& action, const std::string& sql);
 

@@ -8,10 +8,10 @@
 #include "base/text.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/pieces/required_fills.h"
+#include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
-#include "migration/rules/linter/ignore.h"
-#include "migration/rules/rules.h"
 #include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/update_text.h"
@@ -34,15 +34,8 @@ bool accepts_lock(const FillSite& site) {
     return step.up.stage == Stage::kPreDeploy && !step.up.no_transaction &&
            step.up.text.contains(site.statements[site.index].text);
   };
-  if (!site.options.batches_constants || std::ranges::any_of(site.options.written_steps, runs_it_whole)) return true;
-  for (std::size_t i = 0; i < site.statements.size(); ++i) {
-    for (const Comment& comment : site.statements[i].comments) {
-      const auto ignore = read_ignore(comment);
-      if (!ignore || ignore->because.empty() || (!ignore->file && i != site.index)) continue;
-      if (ignore->covering(kUpdateEverything) || ignore->covering(kUnbatchedUpdate)) return true;
-    }
-  }
-  return false;
+  return !site.options.batches_constants || std::ranges::any_of(site.options.written_steps, runs_it_whole) ||
+         accepts_whole_run(site.statements, site.index);
 }
 
 // Old code inserts rows between the batches and the next statement, which may expect the value in every row.
@@ -104,23 +97,6 @@ Piece constant_batches(const Context& context, const Action& action, const std::
   return batches;
 }
 
-// NULL is not a value of a column that becomes NOT NULL, so this overwrites nothing.
-Piece fill_nulls_late(const Context& context, const ObjectName& table, const std::string& column,
-                      const std::string& value) {
-  op::Update update;
-  update.assigned = update.inputs = {column};
-  const std::string name = sql_name(column);
-  Piece again = constant_batches(context, action_on(std::move(update), table, ""), column,
-                                 {{}, name + " = " + value, name + " IS NULL", Filled::kByNobody});
-  again.stage = Stage::kPostDeploy;
-  again.step = 0;
-  again.role = Piece::Role::kRepeats;
-  context.note("column " + column + " of " + describe(table) +
-               " becomes NOT NULL, so its fill is repeated after the "
-               "deployment, and replaces every NULL, including those that new code has written");
-  return again;
-}
-
 // Adds what the rows need that old code inserts after the backfill, and returns what they get.
 std::string cover_later_inserts(const Context& context, const Action& action, const UpdateText::Assignment& one,
                                 Pieces& pieces) {
@@ -178,19 +154,6 @@ std::optional<Pieces> fill_constant_in_batches(const Context& context, const Act
                  cover_later_inserts(context, action, one, pieces));
   }
   return pieces;
-}
-
-Pieces finish_constant_fill(const Context& context, const Action& required) {
-  Unreleased unreleased = context.options.unreleased;
-  const std::string key = apart_key(required.object, required.part);
-  if (!unreleased.constants.contains(key)) return {};
-  for (std::size_t i = 0; i <= context.index; ++i)
-    unreleased.follow(context.statements[i].text, context.migration[i], context.initial);
-  const auto constant = unreleased.constants.find(key);
-  if (constant == unreleased.constants.end() ||
-      !unsupported_feature(context.schema, {.table = required.object, .table_sql = {}, .column = {}}).empty())
-    return {};
-  return {fill_nulls_late(context, required.object, required.part, constant->second.value)};
 }
 
 }  // namespace syzygy::migration::recipes

@@ -20,8 +20,4 @@ bool is_constant_fill(const SplitDraft& draft, std::size_t statement);
 // has accepted the lock. REQUIRES: no running code knows the columns that `action` assigns.
 std::optional<Pieces> fill_constant_in_batches(const Context& context, const Action& action, const std::string& sql);
 
-// For a SET NOT NULL: gives old code's later inserts the constant with which an earlier migration of the branch fills
-// the column. Empty if there is none. In that migration, a post-deploy step would hold back the ones in between.
-Pieces finish_constant_fill(const Context& context, const Action& required);
-
 }  // namespace syzygy::migration::recipes

@@ -13,9 +13,10 @@ namespace {
 
 constexpr std::size_t kQuestionsMax = 16;  // any further ones are reported by a later run
 
-std::optional<Stage> stage_of(const Fix& fix) {
+std::optional<LineAnswer> stage_of(const Fix& fix) {
   if (fix.kind != Fix::Kind::kSplit || !fix.code.contains("--stage ")) return std::nullopt;
-  return fix.code.ends_with("pre_deploy") ? Stage::kPreDeploy : Stage::kPostDeploy;
+  return LineAnswer{.stage = fix.code.ends_with("post_deploy") ? Stage::kPostDeploy : Stage::kPreDeploy,
+                    .both = fix.code.ends_with("both")};
 }
 
 bool asks_for_stage(const Diagnostic& question) {
@@ -28,9 +29,9 @@ bool is_question(const Error& refusal) {
 
 enum class Prospect : std::uint8_t { kRefusedHere, kBreaksElsewhere, kUnknown, kShips };
 
-Prospect prospect_of(Stage stage, const Diagnostic& question, SplitOptions options, const SplitAttempt& attempt) {
+Prospect prospect_of(LineAnswer answer, const Diagnostic& question, SplitOptions options, const SplitAttempt& attempt) {
   const std::size_t line = question.place.value_or(Place{}).line;
-  options.answers[line].stage = stage;
+  options.answers[line] = answer;
   const auto next = attempt(options);
   if (!next) {
     const bool is_dead_end = !is_question(next.error()) || diagnostic_of(next.error()).problem == question.problem;
@@ -44,21 +45,21 @@ Prospect prospect_of(Stage stage, const Diagnostic& question, SplitOptions optio
 // Removes the stages that lead nowhere, unless all do, and records the first that remains in `options`.
 bool assume_stage(Diagnostic& question, SplitOptions& options, const SplitAttempt& attempt) {
   const std::size_t line = question.place.value_or(Place{}).line;
-  std::map<std::optional<Stage>, Prospect> prospects;
+  std::map<std::string, Prospect> prospects;  // by Fix::code
   for (const Fix& fix : question.fixes) {
-    if (const auto stage = stage_of(fix)) prospects[stage] = prospect_of(*stage, question, options, attempt);
+    if (const auto stage = stage_of(fix)) prospects[fix.code] = prospect_of(*stage, question, options, attempt);
   }
   const bool one_ships = std::ranges::count(prospects | std::views::values, Prospect::kShips) > 0;
   Diagnostic pruned = question;
   std::erase_if(pruned.fixes, [&](const Fix& fix) {
-    const auto found = prospects.find(stage_of(fix));
+    const auto found = prospects.find(fix.code);
     return found != prospects.end() &&
            found->second <= (one_ships ? Prospect::kBreaksElsewhere : Prospect::kRefusedHere);
   });
   if (!asks_for_stage(pruned)) return false;
   question = std::move(pruned);
   for (const Fix& fix : question.fixes) {
-    if (const auto stage = stage_of(fix)) return options.answers.try_emplace(line, LineAnswer{.stage = *stage}).second;
+    if (const auto stage = stage_of(fix)) return options.answers.try_emplace(line, *stage).second;
   }
   return false;
 }
@@ -103,7 +104,7 @@ bool is_same_refusal(const Error& a, const Error& b) {
 }
 
 std::vector<Diagnostic> with_later_questions(const Error& first, SplitOptions options, const SplitAttempt& attempt) {
-  const bool has_stage = options.unclear || !options.answers.empty();
+  const bool has_stage = options.unclear || options.both || !options.answers.empty();
   std::vector<Diagnostic> questions;
   bool is_conditional = false;  // on a stage that was assumed
   for (Error refusal = first; questions.size() < kQuestionsMax;) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "migration/rewrite/questions/refusal.h"
+#include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
@@ -46,7 +47,7 @@ bool is_settled(const Objection& objection, std::size_t line, const SplitOptions
   const auto answer = options.answers.find(line);
   if (answer == options.answers.end())
     return options.answers.empty() || (options.unclear == objection.stage && !needs_own);
-  return answer->second.stage == objection.stage && (answer->second.settles_keys || !needs_own);
+  return answer->second.names(objection.stage) && (answer->second.settles_keys || !needs_own);
 }
 
 // `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
@@ -174,6 +175,7 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
   std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
   SplitVerdict verdict;
   for (const Objection& objection : objections) {
+    if (is_about_size(objection)) verdict.oversized.insert(origins.of(objection).place.line);
     if (objection.stops_split && objection.answered_by_stage && objection.rule != kStageAmbiguous.id)
       verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
   }

@@ -19,6 +19,7 @@ struct SplitVerdict {
   std::vector<Diagnostic> notes;           // what `check` will still object to
   bool only_asks = true;                   // a stage from the author would settle every refusal
   std::map<std::size_t, Stage> questions;  // of the refusals: the stage that says yes, by line of the original file
+  std::set<std::size_t> oversized = {};    // see SplitOptions
 };
 
 // What the verdict needs besides the options of one split. See VerdictOptions.

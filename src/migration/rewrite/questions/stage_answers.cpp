@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/name.h"
@@ -21,12 +23,36 @@ std::map<std::size_t, std::size_t> actions_by_line(Dialect dialect, const Script
   return actions;
 }
 
+std::set<std::size_t> lines_that_write(Dialect dialect, const Script& script) {
+  std::set<std::size_t> lines;
+  for (const Statement& statement : statements_of(dialect, script).value_or(std::vector<Statement>{})) {
+    if (std::ranges::any_of(analyze_statement(dialect, statement.text).actions, &Action::is<op::Write>))
+      lines.insert(statement.place.line);
+  }
+  return lines;
+}
+
+// The lines that --stage both is for: the data changes that split asks about, or without such a question all of them.
+std::set<std::size_t> lines_for_both(const Migration& migration, SplitOptions trial, const SplitAttempt& attempt) {
+  std::set<std::size_t> writes = lines_that_write(trial.dialect, migration.up);
+  std::set<std::size_t> asked;
+  for (int attempts = 0; attempts < kAttemptsMax; ++attempts) {
+    const Result<SplitVerdict> verdict = attempt(trial);
+    if (verdict) break;
+    if (assume_flag(verdict.error(), trial)) continue;
+    const std::size_t line = line_of(verdict.error());
+    if (!trial.answers.try_emplace(line, LineAnswer{.both = writes.contains(line)}).second) break;
+    if (writes.contains(line)) asked.insert(line);
+  }
+  return asked.empty() ? writes : asked;
+}
+
 class AnswerScope {
  public:
   AnswerScope(const SplitOptions& given, std::map<std::size_t, std::size_t> actions)
       : given_(given), actions_(std::move(actions)), trial_(given) {
     trial_.unclear.reset();
-    trial_.answers.clear();
+    std::erase_if(trial_.answers, [](const auto& answer) { return !answer.second.both; });
   }
 
   SplitOptions find(const SplitAttempt& attempt) {
@@ -99,13 +125,15 @@ Result<void> read_answers(const std::vector<std::string>& values, SplitOptions& 
     const bool has_line = equals != std::string::npos;
     const std::size_t line = has_line ? line_number(std::string_view(value).substr(0, equals)) : 0;
     const std::string word = has_line ? value.substr(equals + 1) : value;
-    if ((has_line && line == 0) || (word != "pre_deploy" && word != "post_deploy"))
-      return wrong("is not valid; write pre_deploy or post_deploy, or for the statement on line 3, 3=pre_deploy");
-    if (has_line ? options.answers.contains(line) : options.unclear.has_value())
+    if ((has_line && line == 0) || (word != "pre_deploy" && word != "post_deploy" && word != "both"))
+      return wrong("is not valid; write pre_deploy, post_deploy or both, or for the statement on line 3, 3=pre_deploy");
+    if (has_line ? options.answers.contains(line) : options.unclear || options.both)
       return wrong("repeats an answer; give each statement its own, as in --stage 3=pre_deploy --stage 5=post_deploy");
-    const Stage stage = word == "pre_deploy" ? Stage::kPreDeploy : Stage::kPostDeploy;
+    const Stage stage = word == "post_deploy" ? Stage::kPostDeploy : Stage::kPreDeploy;
     if (has_line) {
-      options.answers[line].stage = stage;
+      options.answers[line] = {.stage = stage, .both = word == "both"};
+    } else if (word == "both") {
+      options.both = true;
     } else {
       options.unclear = stage;
     }
@@ -115,6 +143,13 @@ Result<void> read_answers(const std::vector<std::string>& values, SplitOptions& 
 
 Result<SplitOptions> with_scoped_answers(const Migration& migration, const SplitOptions& given,
                                          const SplitAttempt& attempt) {
+  if (given.both) {
+    SplitOptions by_line = given;
+    by_line.both = false;
+    for (const std::size_t line : lines_for_both(migration, by_line, attempt))
+      by_line.answers.try_emplace(line, LineAnswer{.both = true});
+    return with_scoped_answers(migration, by_line, attempt);
+  }
   if (!given.unclear && given.answers.empty()) return given;
   auto actions = actions_by_line(given.dialect, migration.up);
   for (const auto& [line, answer] : given.answers) {

@@ -16,7 +16,7 @@
 
 namespace syzygy::migration {
 
-// Sets SplitOptions::unclear and SplitOptions::answers from the values of --stage, each [LINE=]STAGE. Errors:
+// Sets SplitOptions::unclear, both and answers from the values of --stage, each [LINE=]STAGE. Errors:
 // kInvalidArgument.
 Result<void> read_answers(const std::vector<std::string>& values, SplitOptions& options);
 

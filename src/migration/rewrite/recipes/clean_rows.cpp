@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/join.h"
 #include "base/text.h"
+#include "migration/rewrite/pieces/both_stages.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
@@ -64,16 +64,6 @@ bool replaces_only_nulls(const Action& change, const std::string& statement, con
            (update && std::ranges::any_of(update->assignments, coalesces));
   };
   return !columns_of(change).empty() && std::ranges::all_of(columns_of(change), keeps_values);
-}
-
-// Whether a second run cannot build on the values of the first, as n = n + 1 would.
-bool is_rerunnable(const Action& change, const std::optional<UpdateText>& update) {
-  static constexpr std::array<std::string_view, 9> kIdempotent = {"abs",   "btrim",  "coalesce", "greatest", "least",
-                                                                  "lower", "nullif", "trim",     "upper"};
-  const auto settles = [](const UpdateText::Assignment& one) {
-    return !one.reads_assigned || std::ranges::count(kIdempotent, one.wrapper) > 0;
-  };
-  return change.is<op::Delete>() || (update && std::ranges::all_of(update->assignments, settles));
 }
 
 // An enum value that the migration adds and the statement uses; empty if there is none.

@@ -1,42 +1,19 @@
 // An UPDATE that fills a column. Run once before the deployment, it would miss what old code writes afterwards.
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <ranges>
 #include <utility>
 
+#include "migration/rewrite/pieces/both_stages.h"
 #include "migration/rewrite/pieces/column_fills.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rules/fails_release/stale_fill.h"
-#include "migration/sql/edits.h"
-#include "migration/sql/own_conditions.h"
-#include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/references.h"
 
 namespace syzygy::migration::recipes {
 namespace {
-
-// The UPDATE, restricted to rows in which all of `columns` are NULL; unchanged if it already is. Nullopt if it is not a
-// plain UPDATE.
-std::optional<std::string> only_where_null(const std::string& statement, const std::vector<std::string>& columns) {
-  const auto tree = parse_postgres(statement);
-  if (!tree) return std::nullopt;
-  const JsonValue& update = postgres::child(tree->root(), "UpdateStmt");
-  if (update.empty() || update.contains("returningClause")) return std::nullopt;
-  const JsonValue& relation = postgres::child(update, "relation");
-  const std::string table = relation.contains("alias") ? postgres::text(postgres::child(relation, "alias"), "aliasname")
-                                                       : postgres::text(relation, "relname");
-  std::vector<std::string> missing;
-  for (const std::string& column : columns) {
-    if (!may_select_complete_rows(statement, postgres::view(relation, "relname"), {column})) continue;
-    missing.push_back(sql_name(table) + "." + sql_name(column) + " IS NULL");
-  }
-  if (missing.empty()) return statement;
-  return with_restriction(statement, fmt::format("{}", fmt::join(missing, " AND ")));
-}
 
 // `action` has one of the statement's assignments. A CHECK may reject a row in which only that one has been made.
 bool may_fill_alone(const Context& context, const Action& action, const ClassifiedAction& classified) {
@@ -108,20 +85,24 @@ std::unexpected<Error> ask_about_fill(const Context& context, const std::string&
     return ask(fills + ", but during the deployment either release may insert a row without it",
                "Should the rows that are inserted during the deployment get this value too?", std::move(fixes));
   }
-  std::vector fixes{
-      edit_fix("if the value must stay current, rewrite the UPDATE to read only the row's "
-               "existing columns, so that a trigger can compute the value"),
-      stage_fix(
-          std::string("if new code needs the values at once, and they may miss later changes of their inputs, fill ") +
-              (repeats ? "before the deployment, and fill NULLs again afterwards, which also overwrites the NULLs that "
-                         "new code has written"
-                       : "only once, before the deployment"),
-          Stage::kPreDeploy)};
+  std::vector fixes{stage_fix(
+      std::string("if new code needs the values at once, and they may miss their inputs' later changes, fill ") +
+          (repeats ? "before the deployment, and fill NULLs again afterwards, which also overwrites the NULLs that "
+                     "new code has written"
+                   : "only once, before the deployment"),
+      Stage::kPreDeploy)};
   if (repeatable)
     fixes.push_back(
         stage_fix("if new code works with the unfilled column, fill its NULLs once old code has stopped, which also "
                   "overwrites the NULLs that new code has written",
                   Stage::kPostDeploy));
+  // A value from another table cannot be rewritten in that way.
+  if (references_of(Dialect::kPostgres, context.statement).read.empty()) {
+    fixes.insert(fixes.begin(), edit_fix("if the value must stay current, rewrite the UPDATE to read only the row's "
+                                         "existing columns, so that a trigger can compute the value"));
+  } else {
+    fixes = with_both_stages(context, std::move(fixes));
+  }
   return ask(fills + " with an UPDATE that split cannot keep current",
              "Does new code need these values from its first request?", std::move(fixes));
 }
@@ -143,7 +124,12 @@ Replacement fill_as_staged(const Context& context, const Action& action, const s
                  " before the deployment, as requested by --stage; if old code then changes the UPDATE's inputs, "
                  "the column keeps its earlier value");
   }
-  if (before && repeats) return before_and_after(context, action, sql, *repeatable);
+  // SET NOT NULL then repeats both UPDATEs, in the order that gives the same values.
+  const bool is_corrected = required && context.any_later(action.object, [&](const Action& later) {
+    return later.is<op::Update>() && names_any(later, columns_of(action)) &&
+           later.get<op::Update>().fills_nulls.empty();
+  });
+  if (before && repeats && !is_corrected) return before_and_after(context, action, sql, *repeatable);
   if (!before && !repeatable) {
     return context.refuse(
         fills + " and would overwrite what new code writes there if it ran after the deployment",

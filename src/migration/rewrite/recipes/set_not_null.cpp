@@ -1,6 +1,6 @@
 // SET NOT NULL: after the deployment, and without a scan under its lock.
-#include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
+#include "migration/rewrite/pieces/required_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
 
 namespace syzygy::migration::recipes {
@@ -20,7 +20,7 @@ Replacement set_not_null(const Context& context, const Action& action, const Cla
   }
   if (context.table_clause.only && context.is_partitioned(action.object)) return std::nullopt;  // it reads no partition
   if (!context.begins_with("ALTER")) return context.not_taken_apart();
-  Pieces pieces = finish_constant_fill(context, action);
+  Pieces pieces = SYZYGY_TRY(finish_fills(context, action));
   append_not_null(context, pieces, action);
   return pieces;
 }

@@ -446,6 +446,19 @@ void mark_used_enum_values(std::vector<Piece>& pieces) {
   }
 }
 
+// Whether a change of rows leaves alone what the repeated statement reads. A fill of the remaining NULLs does, and so
+// does a DELETE from the statement's own table.
+bool spares_inputs_of(const Piece& repeat, const Action& change) {
+  const bool is_own_table = same_object(change.object, repeat.subject().object);
+  if (change.is<op::Delete>()) return is_own_table;
+  const auto is_spared = [&](const std::string& column) {
+    const bool continues_fill =
+        is_own_table && change.get<op::Update>().fills_nulls == column && names_any(repeat.subject(), {&column, 1});
+    return continues_fill || !has_any_name(repeat.text, {&column, 1}, 1);
+  };
+  return change.is<op::Update>() && !columns_of(change).empty() && std::ranges::all_of(columns_of(change), is_spared);
+}
+
 }  // namespace
 
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
@@ -499,7 +512,7 @@ bool can_repeat(const std::vector<Piece>& pieces, const Piece& repeat) {
     return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
       // nextval() names its sequence in a string, which no footprint shows.
       const bool needed = action.object.kind == ObjectKind::kSequence || must_precede(repeat, other);
-      return action.temporary || (in_between && takes_away(action) && needed);
+      return action.temporary || (in_between && takes_away(action) && needed && !spares_inputs_of(repeat, action));
     });
   });
 }

@@ -98,22 +98,15 @@ void add_settings(const SplitDraft& draft, const DraftFile& file, std::vector<st
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     if (!draft.pieces[i].setting()) continue;
     const Action& action = draft.pieces[i].analysis.actions.back();
+    if (file.part.kind == StepKind::kBatches) {  // each batch applies them to its own transaction
+      if (i < file.pieces.back()) to.push_back(i);
+      continue;
+    }
     if (file.outside && is_set_local(action)) continue;  // SET LOCAL has no effect outside a transaction
     const std::string name = action.is<op::Set>() ? action.get<op::Set>().name : "";
     if (i < file.pieces.back()) set.insert(name);
     if (set.contains(name) || (action.is<op::ResetAll>() && !set.empty())) to.push_back(i);
   }
-}
-
-// A statement's ignore comments also go with the pieces that lint reports in its place.
-std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
-  std::string text;
-  if (!piece.principal() && !piece.analysis.actions.front().is<op::CreateIndex>()) return text;
-  for (const Comment& comment : draft.up.statements[piece.statement].comments) {
-    const auto ignore = read_ignore(comment);
-    if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";
-  }
-  return text;
 }
 
 // The findings that lint would report only because the piece is now in a file of its own.
@@ -163,6 +156,7 @@ void write_up(SplitDraft& draft) {
       text += ignores_of_split(draft, piece, file) + text_of_piece(draft, piece, leads);
     }
     if (text.starts_with('\n') && &file != &draft.files.front()) text.erase(0, text.find_first_not_of('\n'));
+    if (file.part.kind == StepKind::kBatches) text.insert(0, "-- syzygy:backfill locked\n");
   }
   if (!draft.files.empty()) draft.files.back().part.up += draft.up.chunks.rest;
 }
@@ -265,6 +259,18 @@ Result<void> check_parts(const SplitDraft& draft) {
 }
 
 }  // namespace
+
+std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
+  std::string text;
+  const bool runs_twice =
+      piece.subject().is<op::ChangeRows>() && draft.options.runs_twice(draft.up.statements[piece.statement].place.line);
+  if (!piece.principal() && !runs_twice && !piece.subject().is<op::CreateIndex>()) return text;
+  for (const Comment& comment : draft.up.statements[piece.statement].comments) {
+    const auto ignore = read_ignore(comment);
+    if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";
+  }
+  return text;
+}
 
 Result<void> write_files(SplitDraft& draft) {
   write_up(draft);

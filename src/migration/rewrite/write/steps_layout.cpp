@@ -17,7 +17,8 @@ namespace {
 // take back if the step fails halfway, and the applier recognises a backfill or a verification only if it is alone.
 bool can_share_step(const SplitPart& first, const SplitPart& second) {
   const auto is_plain = [](const SplitPart& part) {
-    return part.no_transaction && part.kind != StepKind::kBackfill && part.kind != StepKind::kVerify;
+    return part.no_transaction && part.kind != StepKind::kBackfill && part.kind != StepKind::kBatches &&
+           part.kind != StepKind::kVerify;
   };
   return first.stage == second.stage && is_plain(first) && first.undo == Undo{} &&
          second.kind == StepKind::kMaintenance && second.undo == Undo{};

@@ -1,0 +1,3 @@
+ALTER TABLE users ADD score int DEFAULT NULL;
+UPDATE users SET score = 1;
+ALTER TABLE users ALTER COLUMN score SET NOT NULL;

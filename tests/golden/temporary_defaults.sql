@@ -1,0 +1,4 @@
+ALTER TABLE users ADD COLUMN address text DEFAULT '' NOT NULL;
+ALTER TABLE users ALTER COLUMN address DROP DEFAULT;
+UPDATE users SET address = name;
+ALTER TABLE users DROP COLUMN name;
