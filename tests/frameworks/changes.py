@@ -52,6 +52,7 @@ _TICKETS = (
     Column("queue", "text", null=True, choices=("sales",)),
     Column("channel", "enum", labels=("mail", "telex")),
     Column("state", "text", null=True, choices=("open", "closed", "new")),
+    Column("priority", "text", null=True, choices=("high", "low", "normal")),
 )
 FIRST_RELEASE = Release(
     [
@@ -211,7 +212,7 @@ def _ruby_data() -> Change:
             Migration(program, marker="stage pre_deploy"),
             Migration(DropColumn("tickets", "queue")),
         ],
-        answers=["ignore copy-loses-writes", "ignore dropped-data"],
+        answers=["ignore copy-loses-writes", "ignore-file missed-writes"],
         existing={"team": "SALES"},
         omitted={"team": {"SALES", None}},
     )
@@ -236,6 +237,22 @@ def _loop(*earlier: Migration, locks_batches: bool) -> Release:
 def _django_loop() -> Change:
     detour = Detour("Locked batches", "ForEachRow", [_loop(locks_batches=True)])
     return Change("loop", "Change rows in a loop", "ticket", [_loop(locks_batches=False)], detour, only="django")
+
+
+def _loop_after_key(framework: str) -> Change:
+    """A pre-deploy loop passes the validation of the key. It misses no write, because the previous release has retired the value."""
+    retires = Release(code=[EditModel("tickets", "priority", {"choices": ("high", "low")})])
+    key = (
+        AddColumn("tickets", Column("user_id", "bigint", null=True, choices=PERMANENT_IDS)),
+        AddForeignKey("tickets", "user_id", "users"),
+    )
+    loop = Loop("tickets", "priority", "normal", "low")
+    together = Release(
+        [Migration(*key, loop, marker="stage pre_deploy")], answers=["ignore-file missed-writes"], replaced={"priority": ("normal", "low")}
+    )
+    apart = replace(together, migrations=[Migration(*key), Migration(replace(loop, locks_batches=True), marker="stage pre_deploy")])
+    detour = Detour("Locked batches", "separate migrations", [apart])
+    return Change(f"{framework}-loop", "Loop over rows after a new foreign key", "ticket", [retires, together], detour, only=framework)
 
 
 def _rename_table() -> Change:
@@ -294,6 +311,8 @@ CHANGES = (
     _ruby_data(),
     _retire_choice(),
     _django_loop(),
+    _loop_after_key("rails"),
+    _loop_after_key("sqlalchemy"),
     _rename_table(),
     _view_edit(),
     _view_revert(),

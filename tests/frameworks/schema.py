@@ -150,6 +150,7 @@ class Loop:
     old: str
     new: str
     locks_batches: bool = False  # as Syzygy advises; otherwise as the framework's manual shows
+    batch_rows: int = 3  # where the author chooses the size
     row_seconds: float = 0.03  # a pause before each save, which stands for a large table, so that requests arrive meanwhile
 
 

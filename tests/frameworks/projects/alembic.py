@@ -21,6 +21,15 @@ _TYPES = {
     "boolean": "sa.Boolean",
     "jsonb": "JSONB",
 }
+_LOOP = """batch = op.get_bind()
+for row in batch.execute(sa.text("SELECT * FROM {loop.table}")).all():
+    {change}"""
+_LOCKED_LOOP = """with op.get_context().autocommit_block():
+    rows = sa.text("SELECT * FROM {loop.table} WHERE id BETWEEN :a AND :b FOR UPDATE")
+    for ids in op.get_bind().scalars(sa.text("SELECT id FROM {loop.table} ORDER BY id")).partitions({loop.batch_rows}):
+        with op.get_bind().engine.begin() as batch:
+            for row in batch.execute(rows, dict(a=ids[0], b=ids[-1])).all():
+                {change}"""
 
 
 class Alembic(CapturedProject):
@@ -76,7 +85,16 @@ def _statement(operation: s.Operation) -> str:
             return f"op.create_check_constraint('{column}_check', '{table}', '{column} >= 0')"
         case s.AddForeignKey(table, column, parent):
             return f"op.create_foreign_key(None, '{table}', '{parent}', ['{column}'], ['id'], ondelete='CASCADE')"
+        case s.Loop():
+            return _loop(operation)
     return f"op.execute({sql.statement(operation)!r})"
+
+
+def _loop(loop: s.Loop) -> str:
+    update = f"sa.text('UPDATE {loop.table} SET {loop.column} = :value WHERE id = :id')"
+    value = f"{loop.new!r} if row.{loop.column} == {loop.old!r} else row.{loop.column}"
+    change = f"time.sleep({loop.row_seconds}); batch.execute({update}, dict(id=row.id, value={value}))"
+    return "import time\n" + (_LOCKED_LOOP if loop.locks_batches else _LOOP).format(loop=loop, change=change)
 
 
 def _columns(table: s.Table) -> dict[str, str]:

@@ -41,7 +41,9 @@ class Rails(CapturedProject):
 
     def write_migration(self, migration: Migration, schema: s.Schema) -> None:
         body = textwrap.indent("\n".join(map(_statement, migration.operations)), "    ")
-        text = f"class Change{self.number} < ActiveRecord::Migration[7.2]\n  def up\n{body}\n  end\nend"
+        commits = any(isinstance(operation, s.Loop) and operation.locks_batches for operation in migration.operations)
+        mode = "  disable_ddl_transaction!\n" if commits else ""
+        text = f"class Change{self.number} < ActiveRecord::Migration[7.2]\n{mode}  def up\n{body}\n  end\nend"
         self.checkout.write(f"db/migrate/2025010100{self.number:02}00_change{self.number}.rb", text)
 
 
@@ -75,9 +77,19 @@ def _statement(operation: s.Operation) -> str:
             return f"add_foreign_key :{table}, :{parent}, on_delete: :cascade"
         case s.Sql(text):
             return f'execute "{text}"'
+        case s.Loop():
+            return _loop(operation)
         case s.Program(text):
             return text
     raise ValueError(f"no Ruby for {operation}")
+
+
+def _loop(loop: s.Loop) -> str:
+    value = f"row.{loop.column} == '{loop.old}' ? '{loop.new}' : row.{loop.column}"
+    change = f"{{ |row| sleep {loop.row_seconds}; row.update_columns({loop.column}: {value}) }}"
+    batches = f"in_batches(of: {loop.batch_rows}) {{ |batch| model.transaction {{ batch.lock.each {change} }} }}"
+    rows = batches if loop.locks_batches else f"find_each {change}"
+    return f"model = '{loop.table}'.classify.constantize\nmodel.reset_column_information\nmodel.{rows}"
 
 
 def _create_table(table: s.Table) -> str:
