@@ -4,6 +4,7 @@
 #include <string_view>
 #include <unordered_set>
 
+#include "migration/sql/generated/column_guard_text.h"
 #include "migration/sql/graph/code.h"
 #include "migration/sql/split_output.h"
 #include "migration/sql/visit.h"
@@ -112,9 +113,13 @@ class Tracks {
     }
     if (block.empty()) return;
     const CatalogLookups lookups = lookups_of(block);
+    const bool guards_definition = block.contains(kDiffersFromMigrations);
     for (const ObjectName& relation : lookups.relations) {
       need(kItself, relation);
-      for (const std::string& column : lookups.columns) need_column(relation, column);
+      for (const std::string& column : lookups.columns) {
+        need_column(relation, column);
+        if (guards_definition) need(kStrict, relation, column);
+      }
     }
   }
 

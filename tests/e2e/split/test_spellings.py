@@ -71,6 +71,24 @@ class Spellings(StepsTest):
             with self.subTest(change):
                 self.assertIn(kept, self.steps(project, change))
 
+    def test_the_same_words_may_set_another_default(self):
+        function = "CREATE FUNCTION one() RETURNS int LANGUAGE sql AS 'SELECT 1';\n"
+        base = function + "CREATE SEQUENCE s;\nCREATE TABLE stories (id int PRIMARY KEY, votes int, a int DEFAULT one(),\n"
+        base += "b int DEFAULT nextval('s'), c timestamp DEFAULT '1970-01-01', d timestamp DEFAULT 'now()');\n"
+        project = self.started(base=base + apart("c", "TYPE timestamptz"))
+        recreated = "DROP FUNCTION one() CASCADE;\n" + function + apart("a", "SET DEFAULT one()") + apart("votes", REQUIRE)
+        (project.root / SOURCE).write_text("-- syzygy:stage post_deploy\n" + recreated)
+        self.ends(65, project.run("split", SOURCE), "both use function one")
+        for before, column, value in (
+            ("ALTER SEQUENCE s RENAME TO former;\nCREATE SEQUENCE s;\n", "b", "nextval('s')"),
+            ("", "c", "'1970-01-01'"),
+            ("", "d", "'now()'"),
+        ):
+            with self.subTest(value):
+                restated = apart(column, f"SET DEFAULT {value}")
+                change = "-- syzygy:stage post_deploy\n" + before + restated + "CREATE INDEX by_votes ON stories (votes);\n"
+                self.assertIn(restated, self.steps(project, change))
+
     def test_a_file_that_runs_as_it_is_gets_no_steps(self):
         project = self.started(base=STORIES)
         self.assertIn("nothing to split", self.split(project, together("votes", "TYPE int", "DROP NOT NULL")).err)
@@ -126,6 +144,17 @@ class Spellings(StepsTest):
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
         project.sql("INSERT INTO stories (id, votes) VALUES (2, 7)")
         self.ends(0, project.run(*LOCAL, "--post-deploy"))
+
+    def test_a_guard_and_a_change_of_its_column_keep_their_order(self):
+        for first, second in (
+            (apart("title", REQUIRE), apart("title", REQUIRE) + ADD("") + "CREATE INDEX by_votes ON stories (votes);\n"),
+            (apart("kind", "SET DEFAULT 'link'") + apart("title", REQUIRE), apart("kind", "SET DEFAULT 'text'")),
+        ):
+            with self.subTest(second):
+                project = self.started(base=STORIES)
+                (project.root / SOURCE).write_text(first)
+                (project.root / "migrations/0003_later.sql").write_text(second)
+                self.ends(65, project.run("split"), "depends on 0002")
 
     def test_released_steps_stay(self):
         project = self.started(base=STORIES)

@@ -27,6 +27,7 @@ std::optional<std::string> default_after(const std::string& statement, const Act
     }
     return "";
   }
+  if (action.part == column && action.is<op::AlterColumnType>()) return "";  // the default keeps its former type
   if (action.part != column || !action.is<op::AddColumn, op::SetDefault, op::DropDefault>()) return std::nullopt;
   return action.if_exists ? "" : written_default(statement, action);
 }

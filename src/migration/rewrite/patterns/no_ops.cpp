@@ -9,7 +9,9 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "base/text.h"
 #include "migration/rewrite/choose/column_defaults.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/column_guard.h"
@@ -31,6 +33,20 @@ std::optional<ColumnAttribute> attribute_set_by(const Action& action) {
 }
 
 // ---- which statements change nothing
+
+// A default keeps the objects that its names meant when it was set, and CASCADE drops it with them.
+bool may_rebind_defaults(const Action& action) {
+  const ObjectKind kind = action.object.kind;
+  return action.is<op::Drop, op::Rename, op::SetSchema>() &&
+         (kind == ObjectKind::kFunction || kind == ObjectKind::kType || kind == ObjectKind::kDomain ||
+          kind == ObjectKind::kExtension || kind == ObjectKind::kSchema);
+}
+
+// The server stores the time that 'now' stands for, and the sequence that has the name at that moment.
+bool is_resolved_when_set(const std::string& value) {
+  const std::string lower = to_lower(value);
+  return lower.contains("'now") || lower.contains("'today") || lower.contains("nextval");
+}
 
 class NoOpFinder {
  public:
@@ -90,7 +106,7 @@ class NoOpFinder {
 
   // Empty if it has none, or if that is not known.
   [[nodiscard]] std::string current_default(const Action& action, const KnownColumn& column) const {
-    if (as_released_ || !column.has_default) return {};
+    if (as_released_ || has_rebound_names_ || !column.has_default) return {};
     const auto given = defaults_.find(apart_key(action.object, action.part));
     if (given != defaults_.end()) return given->second;
     const bool has_history = schema_.use_of(action.object) == Use::kInUse && !schema_.is_renamed(action.object);
@@ -99,7 +115,8 @@ class NoOpFinder {
 
   static bool sets_default_to(const Restated& statement, const std::string& value) {
     const std::string written = written_default(statement.statement.text, statement.analysis.actions.front());
-    return !value.empty() && !written.contains(kGeneratedTag) && match_sql(written + ";" + value, "{value};{value}");
+    return !value.empty() && !is_resolved_when_set(value) && !written.contains(kGeneratedTag) &&
+           match_sql(written + ";" + value, "{value};{value}");
   }
 
   [[nodiscard]] bool leaves_as_it_is(const Restated& statement, const KnownColumn& column) const {
@@ -143,6 +160,7 @@ class NoOpFinder {
   // After a change of its type, the same words may give a column another default.
   void follow_defaults(const Restated& statement) {
     for (const Action* action : in_order(statement.analysis)) {
+      has_rebound_names_ = has_rebound_names_ || may_rebind_defaults(*action);
       if (action->is<op::RenameColumn>()) defaults_[apart_key(action->object, new_name_of(*action))].clear();
       if (!action->is<op::AddColumn, op::SetDefault, op::DropDefault, op::AlterColumnType>()) continue;
       const bool is_known = action->is<op::AddColumn, op::SetDefault>() && !action->if_exists;
@@ -154,6 +172,7 @@ class NoOpFinder {
   const SplitDraft& draft_;
   Schema schema_;
   bool as_released_;
+  bool has_rebound_names_ = false;
   std::vector<bool> is_no_op_;
   // All by apart_key().
   std::map<std::string, Relaxation> nullable_;

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/join.h"
+#include "migration/sql/generated/column_guard_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -78,8 +79,7 @@ std::string column_guard_sql(const std::string& table, const std::string& column
         fmt::format(kPlanOfValues, planned.live, "actual") + fmt::format(kPlanOfValues, planned.declared, "expected");
     append_item(differs, " OR ", "actual -> 0 -> 'Plan' ->> 'Output' <> expected -> 0 -> 'Plan' ->> 'Output'");
   }
-  const std::string problem =
-      fmt::format("column {} of {} differs from its definition in the migrations", column, table);
+  const std::string problem = fmt::format("column {} of {} {}", column, table, kDiffersFromMigrations);
   const std::string hint = fmt::format(
       "Run this statement, which can block the table while it reads every row, then rerun the migration: ALTER TABLE "
       "{} {};",
