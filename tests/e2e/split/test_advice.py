@@ -39,7 +39,7 @@ class OfferedRename(AdviceTest):
         for dropped, added, value in (
             ("visits", "calls int", 5),
             ("visits", "calls int DEFAULT (1 + 1) NOT NULL", 5),
-            ("fax", "phone text NOT NULL DEFAULT ''", "12"),
+            ("fax", "phone text DEFAULT ''", "12"),
             ("visits", "visits bigint DEFAULT 2", 5),
         ):
             with self.subTest(added):
@@ -50,6 +50,14 @@ class OfferedRename(AdviceTest):
                 self.ends(0, project.run(*LOCAL))
                 self.assertEqual(self.schema(project), self.schema(declared))
                 self.assertEqual(project.sql(f"SELECT {added.split()[0]} FROM users"), [(value,)])
+
+    def test_nulls_are_not_renamed_into_a_required_column(self):
+        project = self.started(base=USERS + "INSERT INTO users (id) VALUES (2);\n")
+        add, drop = "ALTER TABLE users ADD phone varchar(9) NOT NULL DEFAULT '';\n", "ALTER TABLE users DROP fax;\n"
+        self.assertIn("replace NULLs with coalesce()", self.question(project, add + drop))
+        self.split(project, add + "UPDATE users SET phone = coalesce(fax, '');\n" + drop, "--reverse", "fax = phone")
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT phone FROM users ORDER BY id"), [("12",), ("",)])
 
     def test_a_column_that_needs_a_conversion_is_copied_instead(self):
         project = self.started(base=USERS)
@@ -101,6 +109,15 @@ class IntegerToFloat(AdviceTest):
             for new_type, rounds in (("float8", False), ("float4", True)):
                 (project.root / SOURCE).write_text(f"{marker}ALTER TABLE users ALTER visits TYPE {new_type};\n")
                 self.assertEqual("every value" in project.run("lint").out, rounds, marker + new_type)
+
+    def test_released_ignore_comments_and_baselines_cover_it(self):
+        project = self.started(base=USERS)
+        marker, change = "-- syzygy:stage pre_deploy\n", "ALTER TABLE users ALTER visits TYPE float8;\n"
+        (project.root / SOURCE).write_text(marker + "-- syzygy:ignore narrow-type because it fits\n" + change)
+        self.assertNotIn("[change-type]", project.run("lint").out)
+        (project.root / SOURCE).write_text(marker + change)
+        (project.root / "baseline").write_text("67eeae7936ac2dee narrow-type\n")  # as 0.5.0 wrote it
+        self.assertNotIn("[change-type]", self.ends(0, project.run("lint", "--baseline", "baseline")).out)
 
 
 if __name__ == "__main__":

@@ -24,6 +24,12 @@ bool is_reachable(const DeclaredColumn& declared) {
          !column.identity && !column.generated;
 }
 
+// ADD COLUMN gives every row the default. After a rename, SET NOT NULL would fail on the NULLs, once new code runs.
+bool needs_default_for_nulls(const KnownColumn& old, const DeclaredColumn& declared) {
+  return declared.definition.not_null && !declared.text.default_value.empty() && !old.not_null &&
+         old.nullable_since == 0;
+}
+
 // What follows ALTER COLUMN name. A cast to a text type is left to the server, because an explicit one truncates.
 std::string retype_clause(const Schema& schema, const std::string& column, const std::string& from,
                           const DeclaredColumn& declared) {
@@ -119,16 +125,20 @@ std::string Successors::way_to_rename(const Removal& drop, std::span<const Holde
   const std::optional<std::string> type = type_of(drop);
   std::string exact;
   std::string bare;
+  std::string copy = kCopyBeforeDrop;
+  const KnownColumn* old = column_of(drop);
   for (const Holder* successor : successors) {
-    if (const auto sql = exact_rename(drop, *successor)) {
+    if (old != nullptr && needs_default_for_nulls(*old, declaration_of(*successor))) {
+      copy = std::string(kCopyBeforeDrop) + ", and replace NULLs with coalesce()";
+    } else if (const auto sql = exact_rename(drop, *successor)) {
       append_item(exact, " or with: ", *sql);
     } else if (!type || equals_ignoring_case(*type, successor->addition->get<op::AddColumn>().type)) {
       append_item(bare, " or with: ", bare_rename(drop, *successor));
     }
   }
   if (!exact.empty()) return kReplaceBothWith + exact;
-  if (bare.empty()) return kCopyBeforeDrop;
-  return std::string(kCopyBeforeDrop) + ". Or, if both columns have the same definition, " + kReplaceBothWith + bare;
+  if (bare.empty()) return copy;
+  return copy + ". Or, if both columns have the same definition, " + kReplaceBothWith + bare;
 }
 
 std::string Successors::way_to_retype(const Removal& drop, const Holder& successor, Orm orm) const {

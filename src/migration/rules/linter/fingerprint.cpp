@@ -266,4 +266,9 @@ std::string wording_of_source_builds(const Rule& rule, std::string_view message)
   return kTranslator.translate(released_wording(rule, message));
 }
 
+std::string wording_as_narrowing(std::string_view message) {
+  const std::string change(message.substr(0, message.rfind(", whose values")));
+  return released_wording(kNarrowType, change + ", which cannot hold every value that old code writes");
+}
+
 }  // namespace syzygy::migration

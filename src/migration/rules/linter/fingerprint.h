@@ -17,5 +17,7 @@ std::string released_wording(const Rule& rule, std::string_view message);
 // The same for the releases that were compiled on Debian 12, whose syntax errors named another grammar than the
 // packages'.
 std::string wording_of_source_builds(const Rule& rule, std::string_view message);
+// For a change-type finding that 0.5.0 reported as narrow-type, as it did from an integer to a float.
+std::string wording_as_narrowing(std::string_view message);
 
 }  // namespace syzygy::migration

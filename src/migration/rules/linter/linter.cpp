@@ -632,6 +632,11 @@ class File {
     if (options_.fingerprints) {
       if (finding.rule == &kNotUnderstood && finding.message.contains("'s grammar"))
         finding.other_fingerprint = fingerprint_of(finding, wording_of_source_builds(*finding.rule, finding.message));
+      if (finding.rule == &kChangeType && finding.message.contains(" to float")) {
+        Finding released = finding;
+        released.rule = &kNarrowType;
+        finding.other_fingerprint = fingerprint_of(released, wording_as_narrowing(finding.message));
+      }
       finding.fingerprint = fingerprint_of(finding, released_wording(*finding.rule, finding.message));
     }
     findings_.push_back(std::move(finding));
