@@ -105,8 +105,8 @@ std::unexpected<Error> ask_about_lost_fill(const Context& context, const Action&
 
 bool rejects_null_in(const Action& action, const std::string& column) {
   if (action.is<op::SetNotNull>()) return action.part == column;
-  return constraint_kind(action) == ConstraintKind::kCheck &&
-         keeps_null_out(action.get<op::Constraint>().check, column);
+  const auto* const added = action.as<op::AddConstraint>();
+  return added != nullptr && added->kind == ConstraintKind::kCheck && keeps_null_out(added->check, column);
 }
 
 // The columns in which the action would take a row that is not filled yet for one that has no value.
