@@ -85,7 +85,7 @@ class ConstantFill(Branch):
     def test_other_updates_stay_in_one_statement(self):
         early = "-- syzygy:stage pre_deploy\n"
         project = self.branch()
-        for sql in (EVERY_ROW, "UPDATE users SET visits = 0;", ADD + FILL + "UPDATE users SET visits = level;", ADD + SMALL + FILL):
+        for sql in (SMALL + EVERY_ROW, ADD + FILL + "UPDATE users SET visits = level;", ADD + SMALL + FILL):
             with self.subTest(sql):
                 self.split(project, early + sql)
                 self.assertFalse((project.root / STEPS).exists())
@@ -165,7 +165,7 @@ class LateChange(Branch):
     def test_advice_to_use_batches_keeps_the_stage_and_the_answer(self):
         for stage, before_deployment in (("pre_deploy", 30), ("post_deploy", 3)):
             with self.subTest(stage):
-                project = self.branch(EVERY_ROW)
+                project = self.branch(EVERY_ROW + "DELETE FROM users WHERE id = 9;\n")  # which keeps split from batching it
                 self.ends(0, project.run("split", SOURCE, "--stage", stage))
                 advised = self.block(project, "syzygy:backfill")
                 self.assertIn("each batch commits separately", advised)

@@ -493,7 +493,7 @@ class MarkedBackfillTest(OnlineTest):
         ):
             with self.subTest(sql):
                 self.marked(sql)
-                self.assertIn("use RunPython", self.manage("syzygysplit", "shop.0002", code=65))
+                self.assertIn("use ForEachRow", self.manage("syzygysplit", "shop.0002", code=65))
 
 
 if __name__ == "__main__":

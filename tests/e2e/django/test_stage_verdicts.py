@@ -136,7 +136,7 @@ class VerdictTest(StagedTest):
         update = "UPDATE shop_order SET note = 'a' WHERE note IS NULL"
         self.shop.step("0002_fill", f'migrations.RunSQL("{update}", "")', "0001_initial", more='stage = "post_deploy"')
         said = self.manage("syzygylint", "--no-cache", "shop.0002")
-        self.assertIn("use RunPython with a loop", said)
+        self.assertIn("use ForEachRow", said)
         self.assertNotIn("syzygy:backfill", said)
         self.shop.step("0002_fill", f'migrations.RunSQL(["-- syzygy:backfill\\n{update}"])', "0001_initial", more='stage = "post_deploy"')
         self.assertIn("[backfill-marker]", self.manage("syzygylint", "--no-cache", "shop.0002", code=1))

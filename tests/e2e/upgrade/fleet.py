@@ -13,7 +13,8 @@ from ..support.processes import BOUND, Process, wait_until
 from ..support.redis import Redis
 from ..support.site import Ended, Site
 
-RECORD_FORMATS = {"6653bb8": 2, "98a4f1a": 4, "7143278": 6, "074d409": 6, "0110e06": 6, "4ad0ebd": 6}  # the highest that each release reads
+# The highest that each release reads.
+RECORD_FORMATS = {"6653bb8": 2, "98a4f1a": 4, "7143278": 6, "074d409": 6, "0110e06": 6, "4ad0ebd": 6, "7c75d4c": 6}
 STORES = ("postgresql", "redis")
 MIGRATIONS = {
     "m0001_parcels": "CREATE TABLE parcels (id int, fax text);",
