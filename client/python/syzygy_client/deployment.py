@@ -29,6 +29,7 @@ class Terms(NamedTuple):
 
 def why_unfinished(daemon: Daemon, target: str, terms: Terms, passed_gate: bool) -> Optional[str]:
     """None if no old code can run. `passed_gate`: this process has just applied a post-deploy round."""
+    clock = _clock_of(daemon, target) if terms.hold and not passed_gate else 0.0  # first, so that the view is no older
     view = _view_of(daemon, target)
     why = why_closed(view, terms.release)
     if why or passed_gate:
@@ -37,7 +38,7 @@ def why_unfinished(daemon: Daemon, target: str, terms: Terms, passed_gate: bool)
     deployers = [one for one in view.get("regions", []) if one.get("needsDeployed") and _has_deployed(view, one, terms.release)]
     if why or not (terms.hold or deployers):
         return why
-    now = _seconds(view["now"])
+    now = max(clock, _seconds(view["now"]))
     since = min([now - max(terms.hold, RETRY_SECONDS), *(_seconds(one["votedAt"]) for one in deployers)])
     events = _events_since(daemon, target, rules.number(view, "revision"), since)
     if suspended := _parties([one for one in deployers if is_suspended(view, one, events)]):
@@ -155,6 +156,12 @@ def _seconds(timestamp: str) -> float:
     """Before Python 3.11, fromisoformat() refuses the zone and some lengths of the fraction."""
     whole, _, fraction = timestamp.rstrip("Z").partition(".")
     return datetime.fromisoformat(f"{whole}+00:00").timestamp() + float(f"0.{fraction}")
+
+
+def _clock_of(daemon: Daemon, target: str) -> float:
+    """The store's time. A view has only the time of the target's last change, so an idle target's hold would never end."""
+    _, answer = daemon.ask(f"/v1/targets?prefix={quote(target, safe='')}&pageSize=1", patience=ASK_SECONDS)
+    return _seconds(answer["now"]) if "now" in answer else 0.0
 
 
 def _view_of(daemon: Daemon, target: str) -> Message:

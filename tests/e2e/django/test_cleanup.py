@@ -69,7 +69,8 @@ class CleanupTest(RegionsCase):
         self.gate("--pause")
         self.stays("the release gate is paused", "eu", "--hold=1s")
         self.gate("--resume")
-        wait_until("a region that does not vote drops them", lambda: "stay for now" not in self.migrate("us", "v2", "--hold=1s"))
+        # This hold ends after the target's last change.
+        wait_until("a region that does not vote drops them", lambda: "stay for now" not in self.migrate("us", "v2", "--hold=4s"))
         self.assertEqual(self.shop.query(KEPT), [])
 
     def test_a_rollback_of_a_standby_region_keeps_them(self):
