@@ -117,7 +117,7 @@ class IntegerToFloat(AdviceTest):
         self.assertNotIn("[change-type]", project.run("lint").out)
         (project.root / SOURCE).write_text(marker + change)
         (project.root / "baseline").write_text("67eeae7936ac2dee narrow-type\n")  # as 0.5.0 wrote it
-        self.assertNotIn("[change-type]", self.ends(0, project.run("lint", "--baseline", "baseline")).out)
+        self.assertNotIn("[change-type]", self.ends(1, project.run("lint", "--baseline", "baseline"), "[rewrite-type]").out)
 
 
 if __name__ == "__main__":
