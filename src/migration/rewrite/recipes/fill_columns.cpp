@@ -103,8 +103,11 @@ std::unexpected<Error> ask_about_fill(const Context& context, const std::string&
   } else {
     fixes = with_both_stages(context, std::move(fixes));
   }
+  const bool is_recount = fixes.front().code == "--stage both";
   return ask(fills + " with an UPDATE that split cannot keep current",
-             "Does new code need these values from its first request?", std::move(fixes));
+             is_recount ? "Must the count be exact once the deployment has finished?"
+                        : "Does new code need these values from its first request?",
+             std::move(fixes));
 }
 
 // Only the author knows which rows the UPDATE is for. `repeatable` is its form for the rows that are still unfilled, if
