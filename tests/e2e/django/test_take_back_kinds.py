@@ -110,15 +110,28 @@ class TakeBackTest(DeveloperCase):
             self.assertIn("warning: this release takes back", self.manage("migrate", "--pre-deploy", "--wait"))
             self.manage("migrate", "--pre-deploy", code=65)
 
-    def test_no_instance_starts_after_a_pipeline_was_killed_before_its_refusal(self):
-        self.prepare_take_back()
+    def migrate_until_killed(self):
         kill = "post_migrate.connect(lambda **_: os._exit(9), weak=False); call_command('migrate')"
         imports = "import os; from django.core.management import call_command; from django.db.models.signals import post_migrate"
         self.code(f"exec({f'{imports}; {kill}'!r}, {{}})", code=9)
+
+    def test_no_instance_starts_after_a_pipeline_was_killed_before_its_refusal(self):
+        self.prepare_take_back()
+        self.migrate_until_killed()
         for stage in ([], ["--pre-deploy"]):
             refused = self.manage("migrate", *stage, "--wait", code=65)
         self.follow(refused, "syzygy dropped restore")
         self.manage("migrate", "--pre-deploy", "--wait")
+
+    def test_the_copies_of_a_field_and_a_model_stop_expiring_before_a_kill(self):
+        self.begin("Order.objects.create(note='fragile', size=3); Tag.objects.create()", Order=[NOTE, SIZE], Tag=[])
+        self.change(Order=[])
+        self.manage("migrate")
+        self.models(Order=[NOTE], Tag=[])
+        self.manage("makemigrations", "--take-back", "--noinput")
+        self.migrate_until_killed()
+        listed = self.follow("run: syzygy dropped --database URL", "syzygy dropped")
+        self.assertEqual(sorted(re.findall(r"(shop_[\w.]+).*9999-", listed)), ["shop_order.note", "shop_tag"], listed)
 
     def test_the_copy_stops_expiring_although_a_later_migration_fails(self):
         self.prepare_take_back()

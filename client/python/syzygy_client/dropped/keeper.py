@@ -26,7 +26,7 @@ from ..stages.inference import Inference, Origin
 from ..suggestion import command as manage_command
 from ..take_back.advice import TAKE_BACK
 from ..take_back.missing import missing_in
-from ..take_back.unrestored import NotRestored, TakenBack, taken_back
+from ..take_back.unrestored import NotRestored, TakenBack, taken_back, taken_back_by
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
@@ -147,18 +147,19 @@ class Keeper:
                 )
 
     def note_take_back(self, migration: Any) -> None:
-        """Before the migration runs, so that ``--wait`` never finds it applied without the note."""
+        """Before the migration runs, so that ``--wait`` never finds it applied without the note, and a kill leaves no copy to expire."""
         creations = (operation for operation in migration.operations if isinstance(operation, CreateIfMissing))
         removals = {name for operation in creations for name in operation.removed_by}
-        if removals and self._has_store():
-            with self._store.transaction():
-                for oid in {copy.copy for copy in self._store.restorable() if copy.migration in removals}:
-                    self._store.note_take_back(oid, str(migration))
-
-    def hold_unrestored(self) -> None:
-        """After a failed run: keeps the copies of what it has taken back from expiring before the retry. It never fails."""
-        with suppress(DatabaseError, InterfaceError):
-            self._awaited_restores()
+        if not (removals and self._has_store()):
+            return
+        with self._store.transaction(writes=False):
+            copies = [copy for copy in self._store.restorable() if copy.migration in removals]
+        needed = taken_back_by(self._connection, migration, copies)  # outside the transaction, which has a search path of its own
+        with self._store.transaction():
+            for oid in {copy.copy for copy in copies}:
+                self._store.note_take_back(oid, str(migration))
+            for copy in needed:
+                self._store.await_restore(copy, waives=False)
 
     def require_restores(self, is_pre_deploy: bool) -> None:
         """Raises :class:`NotRestored` before a deployment whose taken-back values are still in their copies. At other times, it warns."""

@@ -193,10 +193,6 @@ class Command(_Base):
         with preserving_defaults(connections[options["database"]]) if stage_config.enabled() else nullcontext():
             try:
                 return super().execute(*args, **options)
-            except Exception:
-                if self._creations and self._keeper:
-                    self._keeper.hold_unrestored()
-                raise
             finally:  # also if a later migration fails, because a rerun would not create them again
                 creations, self._creations = self._creations, ()
                 if any(one.created for one in creations):
