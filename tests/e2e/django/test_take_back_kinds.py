@@ -3,6 +3,7 @@
 import re
 import unittest
 
+from ..support.processes import free_port
 from .developer import DeveloperCase
 
 NOTE, SIZE = "note = TextField(null=True)", "size = IntegerField(null=True)"
@@ -109,6 +110,14 @@ class TakeBackTest(DeveloperCase):
         for _ in range(2):
             self.assertIn("warning: this release takes back", self.manage("migrate", "--pre-deploy", "--wait"))
             self.manage("migrate", "--pre-deploy", code=65)
+
+    def test_a_release_from_before_a_drop_restarts_without_the_daemon(self):
+        self.change(Order=[NOTE])
+        self.build("earlier")
+        self.change(Order=[])
+        self.manage("migrate")
+        said = self.manage("migrate", "--pre-deploy", "--wait", release="earlier", SYZYGY_URL=f"http://127.0.0.1:{free_port()}")
+        self.assertIn("could not report the migrations", said)
 
     def migrate_until_killed(self):
         kill = "post_migrate.connect(lambda **_: os._exit(9), weak=False); call_command('migrate')"
