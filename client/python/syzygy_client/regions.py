@@ -48,12 +48,18 @@ def checked_rollout(link: Settings, view: Message, release: str, deployed: bool)
     return rollout
 
 
-def await_rollout(link: Settings, target: str, release: str, deployed: bool, timeout: float) -> Rollout:
-    """Returns as soon as there is no obstacle, or after `timeout`. Raises SyzygyError if no daemon answers."""
+def await_rollout(
+    link: Settings, target: str, release: str, deployed: bool, timeout: float, meanwhile: Callable[[Message], bool]
+) -> Rollout:
+    """Returns as soon as there is no obstacle, or after `timeout`. Raises SyzygyError if no daemon answers.
+
+    Until then, `meanwhile` gets each view of the target, and returns whether there is still a reason to wait.
+    """
     deadline = time.monotonic() + timeout
     while True:
-        rollout = checked_rollout(link, view_of(link, target), release, deployed)
-        if not rollout.obstacle or time.monotonic() >= deadline:
+        view = view_of(link, target)
+        rollout = checked_rollout(link, view, release, deployed)
+        if not rollout.obstacle or not meanwhile(view) or time.monotonic() >= deadline:
             return rollout
         time.sleep(ROLLOUT_POLL_SECONDS)
 

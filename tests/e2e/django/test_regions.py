@@ -6,6 +6,7 @@ import unittest
 
 from ..support.daemon import Daemon, get_json, post_json
 from ..support.postgres import Postgres
+from ..support.processes import wait_until
 from .shop import INITIAL, SETTINGS, STEPS, Shop
 
 V1 = {"0001_initial": INITIAL}
@@ -75,6 +76,14 @@ class RegionsTest(RegionsCase):
         self.assertEqual(self.shop.recorded(), list(V2))
         regions = get_json(f"{self.daemon.url}/v1/targets/{self.shop.target}")["target"]["regions"]
         self.assertEqual([region["voteRelease"] for region in regions], ["v2", "v2"])
+
+    def test_a_run_that_waits_applies_what_becomes_ready(self):
+        self.deploy_v2("eu", "us")
+        names = {"SYZYGY_PARTY": "", "SYZYGY_REGION": "eu", "SYZYGY_RELEASE": "head"}
+        run = self.images["v2"].migrate("eu", "--quorum-timeout", "20", quorum=0, **names)
+        wait_until("the run waits, or ends", lambda: "waiting until eu" in run.output() or not run.running())
+        self.stop_v1()
+        self.assertEqual((run.wait(), self.shop.recorded()), (0, list(V2)), run.output())
 
     def test_a_schedule_does_not_overtake_a_pending_pre_deploy_migration(self):
         self.deploy_v2("eu", "us")

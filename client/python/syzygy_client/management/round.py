@@ -83,12 +83,15 @@ class Round(Migrate):
                 rules.EXIT_PLAN,
             )
         if rollout.obstacle and waits:
-            rollout = regions.await_rollout(link, self.target_name, self.release, deployed, self.options["quorum_timeout"])
+            self.say(f"waiting until {self.party} is running {self.release}")
+            timeout = self.options["quorum_timeout"]
+            rollout = regions.await_rollout(link, self.target_name, self.release, deployed, timeout, self._apply_ready)
+            pending = [str(migration) for migration, _ in self.planned]
         if not rollout.obstacle:
             self.regional.update({"unattended": True} if rollout.has_reports else {})
             return True
         text = f"not voting, because {rollout.obstacle}" + (f"\nStill pending: {', '.join(pending)}" if pending else "")
-        if waits:
+        if waits and pending:
             raise RoundEnded(f"timed out after {self.options['quorum_timeout']} s: {text}", rules.EXIT_GATE)
         self.say(text)
         return False
@@ -104,10 +107,15 @@ class Round(Migrate):
         if deployed and may_be_unseen_rollback(view, self.party, self.release) and (manifest := self.manifest()):
             regions.end_vote_for_others(link, self.target_name, manifest)
             view = regions.view_of(link, self.target_name)
+        self._apply_ready(view)
+
+    def _apply_ready(self, view: Message) -> bool:
+        """Applies the migrations that need no new vote. Returns whether any are still pending."""
         ready = ready_migrations(view, self.party, {file.id: file.content for file in files_of(self.disk)}, self.rounds.regions)
         if ready and (steps := self._applicable(set(ready.steps))):
             _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps)).migrate()
             self.plan()
+        return bool(self.planned)
 
     def _applicable(self, ready: Set[str]) -> List[str]:
         """Those that are pending and depend on no other pending migration."""
