@@ -1,21 +1,33 @@
-# Everything that comes from Debian's packages (packages.txt), as imported targets. System headers raise no warnings.
+# The libraries of packages.txt or environment.yml, as imported targets. System headers raise no warnings.
 include(cmake/client_libraries.cmake)
-find_package(SQLite3 REQUIRED)
-find_package(fmt REQUIRED)
-find_package(spdlog REQUIRED)
-find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
-find_package(prometheus-cpp CONFIG REQUIRED)
-find_package(CLI11 CONFIG REQUIRED)
-find_package(tomlplusplus CONFIG REQUIRED)
+syzygy_require(SQLite3)
+syzygy_require(fmt)
+syzygy_require(spdlog)
+syzygy_require(Boost 1.81 CONFIG COMPONENTS json url)
+syzygy_require(prometheus-cpp CONFIG)
+syzygy_require(CLI11 CONFIG)
+syzygy_require(tomlplusplus CONFIG)
 if(BUILD_TESTING)
-  find_package(GTest REQUIRED)
-  find_package(benchmark REQUIRED)
+  syzygy_require(GTest)
+  syzygy_require(benchmark)
 endif()
 
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(PQXX REQUIRED IMPORTED_TARGET libpqxx)
-pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
-pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
+syzygy_require(PkgConfig)
+syzygy_require_module(PQXX libpqxx)
+syzygy_require_module(PQ libpq)
+syzygy_require_module(HIREDIS hiredis)
+syzygy_stop_if_missing()
+
+if(NOT TARGET SQLite3::SQLite3)  # a current CMake warns of the older name
+  add_library(SQLite3::SQLite3 ALIAS SQLite::SQLite3)
+endif()
+
+# A current Abseil that was built with NDEBUG lacks a function that its headers call without it. Only gRPC's users get the definition.
+try_compile(abseil_links SOURCE_FROM_CONTENT mutex.cpp "#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }"
+  LINK_LIBRARIES absl::synchronization NO_CACHE)
+if(NOT abseil_links)
+  target_compile_definitions(gRPC::grpc++ INTERFACE NDEBUG)
+endif()
 
 # gRPC comes as some sixty shared objects, and a process that lives for 30 ms spends a third of them in the dynamic loader. What Debian has
 # as archives too is linked from those. Not with sanitizers: their suppressions name the shared objects.

@@ -9,6 +9,7 @@ if(NOT parent_has_version)
 endif()
 
 include(${CMAKE_CURRENT_LIST_DIR}/client_libraries.cmake)
+syzygy_stop_if_missing()
 
 # These settings apply only to Syzygy's directories.
 set(CMAKE_CXX_STANDARD 23)

@@ -38,8 +38,10 @@ function(precompile name)
   set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "" UNITY_BUILD OFF)
   set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx)
   file(GLOB installed_packages /var/lib/dpkg/status)
-  add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${source}.h ${installed_packages} VERBATIM
-    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E ${expand_includes} -x c++ - < ${source}.h | sha256sum > ${source}.sum
+  set(paths $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>)
+  add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${source}.h ${installed_packages} VERBATIM COMMAND_EXPAND_LISTS
+    COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E ${expand_includes} "$<$<BOOL:${paths}>:-I$<JOIN:${paths},;-I>>" -x c++ - < ${source}.h > ${source}.ii
+    COMMAND sha256sum < ${source}.ii > ${source}.sum
     COMMAND ${CMAKE_COMMAND} -E copy_if_different ${source}.sum ${header}.pch.sum)
   target_sources(${target} PRIVATE ${header}.pch.sum)
   set_source_files_properties(${header}.cxx PROPERTIES OBJECT_DEPENDS ${header}.pch.sum)
@@ -50,7 +52,7 @@ set(common algorithm array atomic charconv chrono condition_variable deque expec
   random ranges set span sstream stop_token string thread unordered_map unordered_set variant vector fmt/chrono.h fmt/format.h)
 precompile(common LINK fmt::fmt HEADERS ${common})
 precompile(grpc LINK fmt::fmt Boost::json gRPC::grpc++ HEADERS ${common} boost/json.hpp google/protobuf/generated_message_reflection.h
-  google/protobuf/map_field_inl.h google/protobuf/message.h grpcpp/grpcpp.h)
+  google/protobuf/message.h grpcpp/grpcpp.h)
 if(BUILD_TESTING)
   precompile(gtest LINK fmt::fmt GTest::gmock HEADERS ${common} gmock/gmock.h gtest/gtest.h)
   target_compile_options(precompiled_gtest PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wpedantic>)  # as in the tests; it changes a predefined macro

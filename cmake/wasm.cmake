@@ -41,7 +41,7 @@ target_compile_definitions(sqlite PRIVATE SQLITE_THREADSAFE=0 SQLITE_OS_OTHER=1 
   SQLITE_ENABLE_RTREE SQLITE_ENABLE_UPDATE_DELETE_LIMIT SQLITE_SOUNDEX)
 target_compile_options(sqlite PRIVATE -w)
 set_target_properties(sqlite PROPERTIES C_COMPILER_LAUNCHER "${CMAKE_CXX_COMPILER_LAUNCHER}")
-add_library(SQLite::SQLite3 ALIAS sqlite)
+add_library(SQLite3::SQLite3 ALIAS sqlite)
 
 # The packages ship this file (packaging/licences.py).
 set(notices "")

@@ -1,6 +1,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "address/authorities.h"
 #include "base/crash_report.h"
 #include "base/standard_streams.h"
 #include "daemon/config.h"
@@ -12,6 +13,7 @@ int main(int argc, char** argv) {
   syzygy::report_crashes("syzygyd", "Restart the daemon; it continues from its store.");
   syzygy::hold_standard_streams();  // before the first file
   hold_signals();                   // before the first thread
+  syzygy::address::point_openssl_at_system_authorities();
   const Parsed parsed = parse(argc, argv, [](const char* name) { return std::getenv(name); });
   if (parsed.config && parsed.test_notify) return syzygy::notify::send_tests(parsed.config->receivers);
   if (parsed.config) return run(*parsed.config);

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
-#include <grpc/support/log.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -25,6 +24,7 @@
 #include "daemon/activity_log.h"
 #include "daemon/audit_log.h"
 #include "daemon/build.h"
+#include "daemon/grpc_log.h"
 #include "daemon/log.h"
 #include "daemon/metrics.h"
 #include "daemon/notify.h"
@@ -369,17 +369,6 @@ class Daemon {
   std::string logged_reload_error_;
   std::size_t frozen_ = 0;
 };
-
-// gRPC logs peer misbehaviour as errors, to stderr and in its own format, so send its output to our debug log. Only its
-// abort messages are printed directly, because our logging thread dies with the process.
-void take_over_grpc_log() {
-  gpr_set_log_function([](gpr_log_func_args* entry) {
-    if (std::string_view(entry->message).starts_with("assertion failed")) {
-      std::fprintf(stderr, "%s:%d: %s\n", entry->file, entry->line, entry->message);
-    }
-    log::debug(ascii_excerpt(entry->message, 500), {{"part", "grpc"}});
-  });
-}
 
 int exit_code_of(const Error& error) {
   if (error.code == ErrorCode::kDataLoss) return kExitData;

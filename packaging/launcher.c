@@ -6,16 +6,15 @@
 // ../libexec/FOLDER relative to its own resolved path, and executes the loader there with the program and its library
 // directory as arguments. It costs 0.1 ms.
 //
-// OpenSSL looks for the authorities where Debian keeps them. Where that folder is not there, SSL_CERT_FILE says where
-// this machine does. Built with the strings PROGRAM and FOLDER, and with KERNEL, KERNEL_MAJOR and KERNEL_MINOR: the
-// oldest kernel that the packed C library runs on.
+// Built with the strings PROGRAM and FOLDER, and with KERNEL, KERNEL_MAJOR and KERNEL_MINOR: the oldest kernel that the
+// packed C library runs on.
 
 typedef unsigned long size;
 
-enum { kPathMax = 4096, kArgumentsMax = 32768, kEnvironmentMax = 32768 };
+enum { kPathMax = 4096, kArgumentsMax = 32768 };
 
 #if defined(__x86_64__)
-enum { kWrite = 1, kExecve = 59, kExit = 60, kUname = 63, kFaccessat = 269, kReadlinkat = 267 };
+enum { kWrite = 1, kExecve = 59, kExit = 60, kUname = 63, kReadlinkat = 267 };
 static long call(long number, long a, long b, long c, long d) {
   long result;
   register long r10 __asm__("r10") = d;
@@ -24,7 +23,7 @@ static long call(long number, long a, long b, long c, long d) {
 }
 __asm__(".globl _start\n_start:\n  mov %rsp, %rdi\n  and $-16, %rsp\n  call begin\n");
 #elif defined(__aarch64__)
-enum { kWrite = 64, kExecve = 221, kExit = 93, kUname = 160, kFaccessat = 48, kReadlinkat = 78 };
+enum { kWrite = 64, kExecve = 221, kExit = 93, kUname = 160, kReadlinkat = 78 };
 static long call(long number, long a, long b, long c, long d) {
   register long x8 __asm__("x8") = number;
   register long x0 __asm__("x0") = a;
@@ -58,15 +57,6 @@ __attribute__((noreturn)) static void give_up(const char* what, const char* subj
   for (;;) call(kExit, kCannotRun, 0, 0, 0);
 }
 
-static int begins_with(const char* text, const char* start) {
-  while (*start != 0) {
-    if (*text++ != *start++) return 0;
-  }
-  return 1;
-}
-
-static int exists(const char* path) { return call(kFaccessat, kCurrentDirectory, (long)path, 0, 0) == 0; }
-
 static int kernel_is_too_old(const char* release) {
   int numbers[2] = {0, 0};
   for (int i = 0; i < 2; ++i) {
@@ -86,7 +76,6 @@ static void join(char* path, size at, const char* tail) {
 
 static char here[kPathMax], loader[kPathMax], libraries[kPathMax], program[kPathMax];
 static char* arguments[kArgumentsMax];
-static char* environment[kEnvironmentMax];
 
 __attribute__((noreturn, used)) void begin(long* stack) {
   const long count = stack[0];
@@ -99,12 +88,7 @@ __attribute__((noreturn, used)) void begin(long* stack) {
   }
 
   long variable_count = 0;
-  int certificates = 0;
-  while (variables[variable_count] != 0) {
-    certificates |= begins_with(variables[variable_count], "SSL_CERT_FILE=") ||
-                    begins_with(variables[variable_count], "SSL_CERT_DIR=");
-    ++variable_count;
-  }
+  while (variables[variable_count] != 0) ++variable_count;
 
   // Where this program is: /proc says it with links resolved; without /proc the kernel has left the path that was
   // started.
@@ -125,8 +109,7 @@ __attribute__((noreturn, used)) void begin(long* stack) {
   join(program, 0, here);
   join(program, end, "/" PROGRAM);
 
-  if (count + 8 > kArgumentsMax || variable_count + 2 > kEnvironmentMax)
-    give_up("too many arguments or environment variables; pass fewer", "", "");
+  if (count + 8 > kArgumentsMax) give_up("too many arguments; pass fewer", "", "");
   long n = 0;
   arguments[n++] = count > 0 ? given[0] : (char*)PROGRAM;
   arguments[n++] = (char*)"--inhibit-cache";
@@ -137,23 +120,7 @@ __attribute__((noreturn, used)) void begin(long* stack) {
   arguments[n++] = program;
   for (long i = 1; i < count; ++i) arguments[n++] = given[i];
 
-  for (long i = 0; i < variable_count; ++i) environment[i] = variables[i];
-  if (!certificates && !exists("/usr/lib/ssl/certs")) {
-    static const char* const kPlaces[] = {
-        "SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt",  // Debian without openssl, Alpine, Arch, distroless
-        "SSL_CERT_FILE=/etc/pki/tls/certs/ca-bundle.crt",    // Red Hat, Fedora, Amazon
-        "SSL_CERT_FILE=/etc/ssl/ca-bundle.pem",              // SUSE
-        "SSL_CERT_FILE=/etc/ssl/cert.pem",
-    };
-    for (size i = 0; i < sizeof kPlaces / sizeof *kPlaces; ++i) {
-      if (exists(kPlaces[i] + length("SSL_CERT_FILE="))) {
-        environment[variable_count] = (char*)kPlaces[i];
-        break;
-      }
-    }
-  }
-
-  const long error = call(kExecve, (long)loader, (long)arguments, (long)environment, 0);
+  const long error = call(kExecve, (long)loader, (long)arguments, (long)variables, 0);
   if (error == kNotFound)
     give_up(loader, " does not exist; ", "keep the archive's bin and libexec in the same directory");
   give_up("cannot execute ", loader, "; check its permissions, and that the file system is not mounted noexec");

@@ -33,4 +33,4 @@ syzygy_library(syzygy_cli
   run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_portable syzygy_workflow syzygy_access)
 add_executable(syzygy main.cpp)
-target_link_libraries(syzygy PRIVATE syzygy_cli)
+target_link_libraries(syzygy PRIVATE syzygy_cli syzygy_grpc_log)

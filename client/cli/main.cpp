@@ -2,9 +2,11 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <cstdlib>
 #include <set>
 #include <string>
 
+#include "address/authorities.h"
 #include "address/libpq_version.h"
 #include "base/crash_report.h"
 #include "base/standard_streams.h"
@@ -17,6 +19,10 @@
 #include "client/cli/run/signal_token.h"
 #include "workflow/native_database.h"
 #include "workflow/pending/migrations.h"
+
+#ifdef SYZYGY_GRPC_LOGS_THROUGH_ABSEIL
+#include <absl/log/globals.h>
+#endif
 
 namespace {
 
@@ -37,6 +43,13 @@ void listen_to_signals() {
     ::sigaction(signal, &action, nullptr);
   }
   ::signal(SIGPIPE, SIG_IGN);
+}
+
+// A current gRPC logs every failed handshake through Abseil. The client's errors carry the same information.
+void quiet_abseil() {
+#ifdef SYZYGY_GRPC_LOGS_THROUGH_ABSEIL
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) absl::SetMinLogLevel(absl::LogSeverityAtLeast::kFatal);
+#endif
 }
 
 int columns() {
@@ -75,5 +88,7 @@ int run(syzygy::cli::Invocation& invocation) {
 int main(int argc, char** argv) {
   syzygy::hold_standard_streams();
   syzygy::report_crashes("syzygy", "If it was applying migrations, `syzygy list` shows which of them are applied.");
+  syzygy::address::point_openssl_at_system_authorities();
+  quiet_abseil();
   return syzygy::cli::run_program({syzygy::address::libpq_version(), run}, argc, argv);
 }

@@ -63,11 +63,13 @@ void quiet_grpc() {
   static const bool once = [] {
     // Debian's Abseil checks every lock for deadlocks and aborts on a suspected one, including those inside gRPC.
     absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+#ifndef SYZYGY_GRPC_LOGS_THROUGH_ABSEIL  // that log is the program's, so a library leaves it alone
     if (std::getenv("GRPC_VERBOSITY") != nullptr) return true;
     gpr_set_log_function([](gpr_log_func_args* said) {
       if (!std::string_view(said->message).starts_with("assertion failed")) return;
       std::fprintf(stderr, "%s:%d: %s\n", said->file, said->line, said->message);
     });
+#endif
     return true;
   }();
   static_cast<void>(once);

@@ -4,7 +4,7 @@
 add_library(syzygy_wasm_platform OBJECT
   platform/errors.cpp platform/files.cpp platform/hashes.cpp platform/host.cpp platform/process.cpp platform/runtime.cpp platform/sqlite_os.cpp
   platform/typed_path.cpp)
-target_link_libraries(syzygy_wasm_platform PRIVATE syzygy_base SQLite::SQLite3)
+target_link_libraries(syzygy_wasm_platform PRIVATE syzygy_base SQLite3::SQLite3)
 
 target_link_libraries(syzygy-portable PRIVATE syzygy_wasm_platform)
 set_target_properties(syzygy-portable PROPERTIES OUTPUT_NAME syzygy SUFFIX .wasm RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})

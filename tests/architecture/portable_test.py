@@ -14,7 +14,7 @@ INCLUDE_PATH = ("src/shared", "src/coordinator", "src/database", "src", ".")
 
 # The WebAssembly build provides these.
 PLATFORM = {"syzygy_base", "syzygy_commit", "pg_query"}
-THIRD_PARTY = {"fmt::fmt", "Boost::json", "CLI11::CLI11", "tomlplusplus::tomlplusplus", "SQLite::SQLite3", "Threads::Threads"}
+THIRD_PARTY = {"fmt::fmt", "Boost::json", "CLI11::CLI11", "tomlplusplus::tomlplusplus", "SQLite3::SQLite3", "Threads::Threads"}
 CONNECTS = re.compile(
     r"(grpc|google/protobuf|syzygy/v1/|absl/|libpq|pqxx/|hiredis/|openssl/|boost/(asio|beast|url)|db/|address/postgres|"
     r"linux/|net|arpa/|sys/(socket|epoll|eventfd|timerfd|signalfd|prctl|syscall|random)).*"

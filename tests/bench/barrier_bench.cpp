@@ -22,6 +22,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <array>
 #include <charconv>

@@ -15,6 +15,7 @@
 #include <grpcpp/create_channel.h>
 #include <unistd.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <array>
 #include <chrono>

@@ -8,6 +8,7 @@
 // that are due, and prints one line of JSON, in nanoseconds: what each waited, and when the report was over.
 #include <libpq-fe.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>

@@ -7,7 +7,7 @@ set(rewriting agreement_test.cpp context_test.cpp fingerprint_test.cpp generated
   schema_definitions_test.cpp steps_format_test.cpp typed_steps_test.cpp)
 set_source_files_properties(${planning} PROPERTIES UNITY_GROUP planning)
 set_source_files_properties(${rewriting} PROPERTIES UNITY_GROUP rewriting)
-syzygy_test(migration_test LINK syzygy_migration_plan syzygy_migration_rules syzygy_migration_rewrite pg_query SQLite::SQLite3
+syzygy_test(migration_test LINK syzygy_migration_plan syzygy_migration_rules syzygy_migration_rewrite pg_query SQLite3::SQLite3
   SOURCES ${planning} ${rewriting} drop_rule_test.cpp)
 set_target_properties(migration_test PROPERTIES UNITY_BUILD_MODE GROUP)
 

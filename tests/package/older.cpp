@@ -50,7 +50,7 @@ class Version {
       for (const auto& slice : slices) text.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
     }
     const std::unique_ptr<pb::Message> message(factory_.GetPrototype(type)->New());
-    message->ParseFromString(text);
+    static_cast<void>(message->ParseFromString(text));
     message->DiscardUnknownFields();
     unknown = unknown_value(*message, "");
     const grpc::Slice slice(message->SerializeAsString());
@@ -65,7 +65,8 @@ class Version {
     for (const auto* field : fields) {
       const int count = field->is_repeated() ? reflection->FieldSize(message, field) : 1;
       for (int i = 0; i < count; ++i) {
-        const std::string here = path + field->name() + (field->is_repeated() ? "[" + std::to_string(i) + "]" : "");
+        const std::string here =
+            path + std::string(field->name()) + (field->is_repeated() ? "[" + std::to_string(i) + "]" : "");
         if (field->cpp_type() == pb::FieldDescriptor::CPPTYPE_MESSAGE) {
           auto found = unknown_value(field->is_repeated() ? reflection->GetRepeatedMessage(message, field, i)
                                                           : reflection->GetMessage(message, field),

@@ -11,7 +11,7 @@ add_library(syzygy_store_conformance OBJECT child.cpp conformance.cpp)
 target_link_libraries(syzygy_store_conformance PUBLIC syzygy_store GTest::gtest)
 add_dependencies(syzygy_store_conformance store_writer)
 
-syzygy_test(store_test LINK syzygy_store_conformance syzygy_faulty_store SQLite::SQLite3
+syzygy_test(store_test LINK syzygy_store_conformance syzygy_faulty_store SQLite3::SQLite3
   SOURCES faulty_disk.cpp faulty_store_test.cpp memory_test.cpp open_test.cpp server_clock_test.cpp sqlite_disk_test.cpp
   sqlite_test.cpp)
 

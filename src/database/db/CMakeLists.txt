@@ -21,4 +21,4 @@ syzygy_library(syzygy_db_postgres
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)
-target_link_libraries(syzygy_db_sqlite PUBLIC syzygy_db PRIVATE syzygy_address SQLite::SQLite3)
+target_link_libraries(syzygy_db_sqlite PUBLIC syzygy_db PRIVATE syzygy_address SQLite3::SQLite3)

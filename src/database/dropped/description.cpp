@@ -178,7 +178,7 @@ std::string Copy::original_sql() const { return migration::sql_name({migration::
 std::optional<Copy> read_description(std::string_view json, std::string_view oid) {
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;
-  boost::json::error_code ignored;
+  boost::system::error_code ignored;
   const boost::json::value value = boost::json::parse(json, ignored, {}, options);
   const DescriptionFields fields(&value);
   Copy copy;

@@ -5,5 +5,5 @@ if(SYZYGY_PORTABLE)
   return()
 endif()
 
-syzygy_library(syzygy_address postgres.cpp postgres_parameters.cpp secret_files.cpp)
-target_link_libraries(syzygy_address PUBLIC syzygy_address_core PRIVATE PkgConfig::PQ)
+syzygy_library(syzygy_address postgres.cpp postgres_parameters.cpp secret_files.cpp authorities.cpp)
+target_link_libraries(syzygy_address PUBLIC syzygy_address_core PRIVATE PkgConfig::PQ OpenSSL::Crypto)

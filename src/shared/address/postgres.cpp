@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <memory>
 
+#include "address/authorities.h"
 #include "address/libpq_version.h"
 #include "base/text.h"
 
@@ -52,17 +53,6 @@ std::string effective(const Pairs& keywords, std::string_view keyword, const cha
   if (std::string value = value_of(keywords, keyword); !value.empty()) return value;
   const char* inherited = std::getenv(variable);
   return inherited == nullptr ? "" : inherited;
-}
-
-// The file with the certificate authorities that the system trusts.
-std::string system_authorities() {
-  if (const char* file = std::getenv("SSL_CERT_FILE"); file != nullptr && *file != '\0') return file;
-  constexpr std::array kFiles = {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-                                 "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
-  for (const char* file : kFiles) {
-    if (::access(file, R_OK) == 0) return file;
-  }
-  return kFiles.front();
 }
 
 bool is_port(std::string_view text) {

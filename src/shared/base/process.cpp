@@ -5,7 +5,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 #include <string_view>
 
 #include "base/owned_fd.h"
+#include "base/pid_fd.h"
 #include "base/result.h"
 
 namespace syzygy {
@@ -123,7 +123,7 @@ std::expected<Collected, std::error_code> collect(pid_t pid, int input, const Ca
   using End = CapturedOutput::End;
   const auto began = std::chrono::steady_clock::now();
   // Only saves the rest of a polling interval, so a kernel without it will do.
-  const OwnedFd exited(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
+  const OwnedFd exited(open_pid_fd(pid));
   std::array<pollfd, 2> watched{{{input, POLLIN, 0}, {exited.get(), POLLIN, 0}}};
   for (std::string text;; ::poll(watched.data(), watched.size(), kLimitCheckEveryMs)) {
     int status = 0;

@@ -2,12 +2,12 @@
 
 #include <poll.h>
 #include <signal.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 
+#include "base/pid_fd.h"
 #include "base/process.h"
 
 namespace syzygy::workflow {
@@ -41,7 +41,7 @@ int Child::start(const std::vector<std::string>& command,
     return child.code;
   }
   pid_ = child.pid;
-  pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
+  pid_fd_ = open_pid_fd(pid_);
   return 0;
 }
 

@@ -1,6 +1,6 @@
 add_library(migration_servers_suite STATIC suite.cpp)
 target_link_libraries(migration_servers_suite PUBLIC syzygy_options syzygy_applier syzygy_test_support
-  SQLite::SQLite3 GTest::gtest)
+  SQLite3::SQLite3 GTest::gtest)
 
 syzygy_test(migration_servers_test WHOLE PARTS migration_effects_oracle_test=Effects* LABELS servers
   LINK migration_servers_suite

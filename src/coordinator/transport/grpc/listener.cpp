@@ -115,6 +115,7 @@ class AsioListener final : public Listener {
   }
 
   [[nodiscard]] std::uint16_t port() const override { return port_; }
+  [[nodiscard]] int descriptor() override { return acceptor_.native_handle(); }
 
  private:
   void accept() {

@@ -32,6 +32,8 @@ class Listener {
   virtual void stop() = 0;
 
   [[nodiscard]] virtual std::uint16_t port() const = 0;
+  // Of the listening socket, until stop().
+  [[nodiscard]] virtual int descriptor() = 0;
 };
 
 }  // namespace syzygy::transport

@@ -41,6 +41,21 @@ int milliseconds(Duration duration) {
   return static_cast<int>(std::min<std::int64_t>(duration.count(), std::numeric_limits<int>::max()));
 }
 
+// A template, so that only the calls that this version of gRPC offers are compiled.
+template <typename Options = grpc::experimental::TlsServerCredentialsOptions>
+Options watching(const std::shared_ptr<grpc::experimental::CertificateProviderInterface>& files, bool with_roots) {
+  if constexpr (requires { Options::Create(files); }) {
+    Options options = Options::Create(files).value();
+    if (with_roots) options.set_root_certificate_provider(files);
+    return options;
+  } else {
+    Options options(files);
+    options.watch_identity_key_cert_pairs();
+    if (with_roots) options.watch_root_certs();
+    return options;
+  }
+}
+
 // gRPC reloads certificates only from files that it watches, and would load a mismatched pair while the operator
 // replaces them. It therefore watches our in-memory files, which hold only validated content.
 class WatchedCertificate {
@@ -59,11 +74,9 @@ class WatchedCertificate {
 
   [[nodiscard]] std::shared_ptr<grpc::ServerCredentials> credentials(bool asks_clients) const {
     constexpr unsigned kLooksEvery = 1;  // second
-    grpc::experimental::TlsServerCredentialsOptions options(
-        std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
-            key_.path(), certificate_.path(), asks_clients ? ca_.path() : "", kLooksEvery));
-    options.watch_identity_key_cert_pairs();
-    if (asks_clients) options.watch_root_certs();
+    const auto files = std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(
+        key_.path(), certificate_.path(), asks_clients ? ca_.path() : "", kLooksEvery);
+    auto options = watching(files, asks_clients);
     options.set_cert_request_type(asks_clients ? GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY
                                                : GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE);
     return grpc::experimental::TlsServerCredentials(options);
@@ -186,6 +199,7 @@ class Server final : public GrpcServer {
     listener_->run(
         [this](int descriptor) {
           grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+          connection.listener_fd = listener_->descriptor();  // without it, gRPC 1.83 never reads the connection
           connection.fd = descriptor;
           acceptor_->HandleNewConnection(&connection);
         },

@@ -5,6 +5,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/field.hpp>
+#include <boost/version.hpp>
 
 namespace syzygy::http {
 
@@ -73,6 +74,10 @@ class Parser::Impl final : public beast::http::basic_parser<true> {
   }
   void on_response_impl(int /*code*/, beast::string_view /*reason*/, int /*version*/,
                         beast::error_code& /*error*/) override {}
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(beast::http::field /*name*/, beast::string_view /*name_text*/,
+                             beast::string_view /*value*/, beast::error_code& /*error*/) override {}
+#endif
   void on_field_impl(beast::http::field name, beast::string_view name_text, beast::string_view value,
                      beast::error_code& error) override {
     using beast::http::field;

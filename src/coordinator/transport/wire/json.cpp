@@ -25,10 +25,9 @@ Result<void> from_json(std::string_view json, google::protobuf::Message* message
                     message->GetDescriptor()->name(), why, why.ends_with('.') ? "" : "."));
   };
   if (!is_utf8(json)) return refuse("it is not UTF-8.");
-  const auto status =
-      google::protobuf::util::JsonStringToMessage(google::protobuf::StringPiece(json.data(), json.size()), message);
+  const auto status = google::protobuf::util::JsonStringToMessage({json.data(), json.size()}, message);
   // The parser's message quotes the place, with a line and a caret: one line is enough, and safe to log.
-  if (!status.ok()) return refuse(ascii_excerpt(status.message().as_string(), 300));
+  if (!status.ok()) return refuse(ascii_excerpt(std::string(status.message()), 300));
   return {};
 }
 

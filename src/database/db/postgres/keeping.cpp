@@ -16,7 +16,7 @@ namespace json = boost::json;
 json::value parsed(const std::string& text) {
   json::parse_options options;
   options.allow_invalid_utf8 = true;
-  json::error_code ignored;
+  boost::system::error_code ignored;
   return json::parse(text, ignored, {}, options);
 }
 

@@ -1,6 +1,7 @@
 #include "migration/rewrite/pieces/derived_pieces.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>

@@ -1,6 +1,7 @@
 #include "migration/rewrite/questions/stage_answers.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>

@@ -1,5 +1,6 @@
 // ALTER COLUMN ... TYPE, where PostgreSQL would rewrite the table: a converted copy is filled, and then swapped in.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,7 @@
 // An UPDATE or DELETE of existing columns. A cleanup is one that prepares the rows for a later constraint, and takes
 // its stage. New code, which is written for that constraint, may need the clean rows before then.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>

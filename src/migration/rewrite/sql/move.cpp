@@ -1,6 +1,7 @@
 #include "migration/rewrite/sql/move.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

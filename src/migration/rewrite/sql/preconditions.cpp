@@ -1,6 +1,7 @@
 #include "migration/rewrite/sql/preconditions.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,7 @@
 #include "migration/rewrite/write/lineage.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
