@@ -4,7 +4,13 @@
 jobs=$(nproc 2>/dev/null || echo 1)
 build_pid=
 
-configure() { [ -f "build/$1/build.ninja" ] || cmake --preset "$1" >/dev/null; }
+# A tree remembers its compiler and libraries, so it starts again if they come from elsewhere.
+configure() {
+  [ ! -e "build/$1/CMakeCache.txt" ] || [ "$(cat "build/$1/toolchain" 2>/dev/null || echo apt)" = "$toolchain" ] || rm -rf "build/$1"
+  [ ! -f "build/$1/build.ninja" ] || return 0
+  cmake --preset "$1" --fresh >/dev/null
+  echo "$toolchain" >"build/$1/toolchain"
+}
 
 # The preset `quick` has no tests until they are asked for. Adding them recompiles nothing.
 configure_with_tests() {
@@ -13,7 +19,7 @@ configure_with_tests() {
 }
 
 # The tree that the demo and the core tests share. build/dev follows an edit quickly, but build/quick compiles from nothing in half the time.
-quickest_preset() { if [ -e build/dev/build.ninja ]; then echo dev; else echo quick; fi; }
+quickest_preset() { if [ "$toolchain" = apt ] && [ -e build/dev/build.ninja ]; then echo dev; else echo quick; fi; }
 
 build() {
   local preset=$1
@@ -23,13 +29,18 @@ build() {
   GLIBC_TUNABLES=glibc.malloc.hugetlb=1 cmake --build "build/$preset" --parallel "$jobs" ${1:+--target "$@"}
 }
 
-# Like build, but prints only one line of progress, and any errors.
+# Like build, but prints only one line of progress, and any errors. A log gets a new line every 15 seconds.
 build_in_one_line() {
-  local line count
+  local line count due=0
   build "$@" 2>&1 | while IFS= read -r line; do
     if [[ $line =~ ^\[([0-9]+)/([0-9]+)\]\  ]]; then
       count="${BASH_REMATCH[1]} of ${BASH_REMATCH[2]}"
-      [ ! -t 1 ] || printf '\r   %s ' "$count"
+      if [ -t 1 ]; then
+        printf '\r   %s ' "$count"
+      elif [ "$SECONDS" -ge "$due" ] && [ "${BASH_REMATCH[1]}" != 0 ]; then
+        echo "   built $count"
+        due=$((SECONDS + 15))
+      fi
     else
       printf '%s\n' "$line"
     fi
@@ -61,7 +72,7 @@ build_programs() {
 
 # Builds the release in dist/, always from Debian 13's libraries.
 make_packages() {
-  if [ "$release" = 'debian 13' ]; then
+  if [ "$(release)" = 'debian 13' ]; then
     install_packages build package
     packaging/build.sh "$@"
   else

@@ -50,6 +50,7 @@ asan          | -          | the tests under AddressSanitizer and UndefinedBehav
 tsan          | -          | the tests under ThreadSanitizer
 gcc           | -          | the build with g++, and the tests that need no server
 quick         | -          | the build and the tests of a first ./dev demo and ./dev test
+rootless      | -          | ./dev demo, test and install --prefix as a user who has only git and micromamba, in an empty system; needs root
 kubernetes    | -          | the Helm charts on a real API server
 wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
@@ -225,7 +226,7 @@ build_pgbouncer() {
 # Prepared statements need PgBouncer 1.21, and Debian 12 has 1.18. SYZYGY_TEST_PGBOUNCER names a program of your own.
 check_pgbouncer() {
   prepare_programs
-  if [ -z "${SYZYGY_TEST_PGBOUNCER:-}" ] && [ "$release" = 'debian 12' ]; then
+  if [ -z "${SYZYGY_TEST_PGBOUNCER:-}" ] && [ "$(release)" = 'debian 12' ]; then
     build_pgbouncer "$PWD/build/pgbouncer"
     export SYZYGY_TEST_PGBOUNCER=$PWD/build/pgbouncer/pgbouncer
   fi
@@ -393,10 +394,20 @@ check_wasm() {
     ${sample:+--projects 0 --only scenarios tests} ${SYZYGY_WASM_OPTIONS:-}
 }
 
-check_package() {
+prepare_empty_systems() {
   [ "$(id -u)" = 0 ] || cannot_run "the empty systems need root; rerun the command as root"
   unshare --mount true || cannot_run "the empty systems need a mount namespace; in a container, add --privileged"
   install_packages build demo systems
+}
+
+check_rootless() {
+  command -v micromamba >/dev/null || cannot_run "micromamba is needed; put it on PATH and rerun the command"
+  prepare_empty_systems
+  python3 -B -m unittest tests.package.rootless
+}
+
+check_package() {
+  prepare_empty_systems
   make_packages tarball deb wheel image
   python3 -B -m tests.package
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The short commands of ./dev. It runs command_NAME for `./dev NAME`; test, costs, check and format have files of their own.
+# The short commands of ./dev. It runs command_NAME for `./dev NAME`; test, costs, check, format and install have files of their own.
 
 command_demo() {
   local argument installed='' mode=()
@@ -19,12 +19,16 @@ demo_with_installed_programs() {
     printf '%s\n' "error: --installed needs both syzygy and syzygyd on PATH" "hint: run ./dev demo to build them from source." >&2
     exit 1
   fi
-  install_packages demo
+  if ! { postgres_directory && type -P git python3; } >/dev/null; then
+    choose_toolchain demo
+    install_packages demo
+  fi
   exec demo/run "$client" "$daemon" "$@"
 }
 
 demo_from_source() {
   local tree
+  choose_toolchain build run demo
   tree=$(quickest_preset)
   install_packages build
   [ "$tree" = dev ] || [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: five to ten minutes on two cores"
@@ -84,12 +88,6 @@ command_build() {
     *) install_packages build unit ;;
   esac
   build "${1:-dev}"
-}
-
-command_install() {
-  [[ ${1:-} != --prefix* ]] || exec env -C "$OLDPWD" "$PWD/packaging/install.sh" "$@"  # DIR may be relative
-  [ $# -gt 0 ] || set -- build unit
-  install_packages "$@"
 }
 
 command_version() {

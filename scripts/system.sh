@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The system that ./dev runs on: whether it is supported, and the programs that are installed on it. Sourced by ./dev.
+# The system that ./dev runs on: where its packages come from, and what to advise if it has no source. Sourced by ./dev.
 
 say() { printf '\n== %s\n' "$*"; }
 
@@ -36,84 +36,41 @@ container_command() {
     sed 's/ $//'
 }
 
-# Sets `release` to "debian 12" or "debian 13", or exits. SYZYGY_OS_RELEASE names a file to read instead of /etc/os-release.
-require_supported_system() {
-  local file=${SYZYGY_OS_RELEASE:-/etc/os-release} name
-  name=$(uname -s)
-  if [ -r "$file" ]; then
-    # shellcheck disable=SC1090
-    release=$(. "$file" && echo "${ID:-} ${VERSION_ID:-}")
-    case $release in 'debian 12' | 'debian 13') return ;; esac
-    # shellcheck disable=SC1090
-    name=$(. "$file" && echo "${PRETTY_NAME:-$name}")
-  fi
-  cat >&2 <<EOF
-error: ./dev supports Debian 12 and 13, but this system is $name
-detail: ./dev installs Debian packages by name. Nothing was changed.
-hint: run the command in a container:
-  $(container_command "$@")
-EOF
+# SYZYGY_OS_RELEASE names a file to read instead of /etc/os-release.
+release() (
+  # shellcheck disable=SC1090
+  . "${SYZYGY_OS_RELEASE:-/etc/os-release}" 2>/dev/null && echo "${ID:-} ${VERSION_ID:-}"
+)
+
+# refuse_system SUMMARY [HINT...]: exits with these hints, and with the command that repeats this one in a container.
+refuse_system() {
+  [ -z "$reason_file" ] || echo "$1" >"$reason_file"
+  echo "error: $1"
+  printf 'hint: %s\n' "${@:2}" "to use a container, run:"
+  echo "  $(container_command "${invocation[@]}")"
   exit 1
-}
+} >&2
 
-# The packages of these sections, as this Debian calls them (the section `debian 13` has its other names).
-packages() {
-  awk -v want=" $* " -v release="$release" '
-    /^\[/ {section = substr($0, 2, length($0) - 2); next}
-    !/^[a-z0-9]/ {next}
-    section == release {here[$1] = $2}
-    index(want, " " section " ") && !seen[$1]++ {found[++count] = $1}
-    END {for (i = 1; i <= count; ++i) print (found[i] in here) ? here[found[i]] : found[i]}' packages.txt
-}
-
-# install_packages SECTION...: installs what is missing of these sections of packages.txt.
-install_packages() {
-  local section wanted missing=()
-  for section in "$@"; do
-    grep -qxF "[$section]" packages.txt || usage_error "packages.txt has no section [$section]"
-  done
-  mapfile -t wanted < <(packages "$@")
-  local have
-  have=$(dpkg-query -W -f '${Package} ${db:Status-Status}\n' "${wanted[@]}" 2>/dev/null | awk '$2 == "installed" {print $1}') || true
-  local package
-  for package in "${wanted[@]}"; do grep -qx -- "$package" <<<"$have" || missing+=("$package"); done
-  [ ${#missing[@]} -eq 0 ] && return
-  say "installing ${#missing[@]} packages: ${missing[*]}"
-  local root=()
-  if [ "$(id -u)" != 0 ]; then
-    command -v sudo >/dev/null || cannot_run "sudo was not found; rerun as root to install the missing packages: ${missing[*]}"
-    root=(sudo)
+# choose_toolchain SECTION...: for the commands that work without root. Where apt cannot provide these sections of packages.txt, the rest of the
+# command uses environment.yml. A checkout that has that environment keeps using it, unless SYZYGY_TOOLCHAIN is apt.
+toolchain=apt
+choose_toolchain() {
+  case ${SYZYGY_TOOLCHAIN:-} in
+    apt) return ;;
+    conda) ;;
+    '') [ -e build/conda/.complete ] || ! apt_can_provide "$@" || return 0 ;;
+    *) usage_error "SYZYGY_TOOLCHAIN must be apt or conda" ;;
+  esac
+  conda_program >/dev/null || has_environment || refuse_system "./dev needs packages from apt or conda-forge, and can use neither" \
+    "to use apt, run the command as root or with sudo, on Debian 12 or 13 or Ubuntu 24.04." \
+    "to use conda-forge, which needs no root, put micromamba, mamba or conda on PATH, and rerun the command."
+  if [[ " $* " == *" demo "* && $(id -u) == 0 ]]; then
+    refuse_system "PostgreSQL does not run as root" "to use conda-forge, clone the repository and run the command as an ordinary user."
   fi
-  "${root[@]}" apt-get update -qq || cannot_run "apt-get update failed, so these packages are missing: ${missing[*]}"
-  # Debian would start a cluster of its own on the default port; the tests and the demo bring theirs.
-  if [ ! -e /etc/postgresql-common/createcluster.conf ]; then
-    "${root[@]}" mkdir -p /etc/postgresql-common
-    echo 'create_main_cluster = false' | "${root[@]}" tee /etc/postgresql-common/createcluster.conf >/dev/null
-  fi
-  "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null ||
-    cannot_run "apt-get could not install these packages: ${missing[*]}"
+  enter_environment
 }
 
-# unpack_debian_source CODENAME PACKAGE DIRECTORY: unpacks a source package, with Debian's patches, as DIRECTORY/source. apt verifies it with
-# Debian's keys.
-unpack_debian_source() {
-  rm -rf "$3"
-  mkdir -p "$3/lists/partial"
-  (source packaging/debian.sh && debian_sources "$1") |
-    sed -n "s|^deb \(.* $1 main\)\$|deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] \1|p" >"$3/sources.list"
-  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$3/sources.list" -o Dir::Etc::SourceParts=- -o "Dir::State::Lists=$3/lists"
-    -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=)
-  "${apt[@]}" update || cannot_run "apt-get could not list the source packages of Debian $1"
-  (cd "$3" && "${apt[@]}" source --download-only "$2" && dpkg-source --no-check --extract ./*.dsc source >/dev/null)
-}
-
-# conda_install DIRECTORY PACKAGE...: installs, once, programs that Debian lacks.
-conda_install() {
-  [ ! -e "$1/.complete" ] || return 0
-  command -v micromamba >/dev/null || cannot_run "micromamba is needed to install ${*:2} from conda-forge; install it and rerun the command"
-  rm -rf "$1"
-  micromamba create --yes --quiet --prefix "$1" --channel conda-forge "${@:2}" || cannot_run "micromamba could not install ${*:2} from conda-forge"
-  touch "$1/.complete"
-}
+# install_packages SECTION...: installs what is missing of these sections of packages.txt. conda-forge's environment is installed whole.
+install_packages() { [ "$toolchain" != apt ] || apt_install "$@"; }
 
 in_venv() { python3 -B tests/e2e/in_venv.py build/venv -B "$@"; }

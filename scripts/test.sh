@@ -113,7 +113,10 @@ test_unit() {
 command_test() {
   export SYZYGY_SEED=${SYZYGY_SEED:-1}
   case ${1:-} in
-    '') test_core "$(quickest_preset)" ;;
+    '')
+      choose_toolchain build unit run demo core
+      test_core "$(quickest_preset)"
+      ;;
     unit) test_unit "${2:-}" ;;
     --all) test_suite "$slow_labels" "${2:-}" ;;
     *) test_suite "$slow_labels" "$1" ;;

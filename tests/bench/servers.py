@@ -1,7 +1,6 @@
 """What the rows start. Unlike the servers of the tests, these wait for their disk."""
 
 import contextlib
-import glob
 import http.client
 import os
 import pwd
@@ -179,7 +178,8 @@ class Postgres:
     """A server of our own, as the user postgres where we are root: it refuses to run as root."""
 
     def __init__(self, bench: Bench) -> None:
-        self.bin = Path(sorted(glob.glob("/usr/lib/postgresql/*/bin"), key=lambda p: int(p.split("/")[4]))[-1])
+        finder = Path(__file__).parents[2] / "scripts/postgres.sh"
+        self.bin = Path(subprocess.check_output(["bash", "-c", 'source "$0" && postgres_directory', finder], text=True).strip())
         self.root = bench.directory / "postgres"
         self.root.mkdir()
         self.port = free_port()

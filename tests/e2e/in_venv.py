@@ -12,7 +12,9 @@ import sys
 
 REQUIREMENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "requirements.txt")
 # Prefer the system's Python to one that pyenv or conda puts on PATH: it is the one that a fresh machine has.
-PYTHON = os.path.realpath("/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable)
+# The exception is the one that ./dev has installed, because the system's may then be too old, or lack venv.
+IS_OURS = sys.base_prefix.endswith("/build/conda")
+PYTHON = os.path.realpath("/usr/bin/python3" if os.path.exists("/usr/bin/python3") and not IS_OURS else sys.executable)
 
 
 def main() -> int:

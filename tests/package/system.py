@@ -63,13 +63,13 @@ class System:
         shutil.copyfile(path, self.root + name)
         return name
 
-    def run(self, *command: str) -> "subprocess.CompletedProcess[str]":
+    def run(self, *command: str, seconds: int = 600) -> "subprocess.CompletedProcess[str]":
         clean = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
         clean.update(
             {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}, DEBIAN_FRONTEND="noninteractive"
         )
         return subprocess.run(["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", ENTER, "-", self.root, *command], env=clean,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600)  # fmt: skip
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=seconds)  # fmt: skip
 
     def close(self) -> None:
         self.directory.cleanup()

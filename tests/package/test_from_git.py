@@ -5,6 +5,7 @@ The URL is that of this checkout, so these tests see the last commit and not the
 
 import json
 import os
+import platform
 import re
 import shlex
 import shutil
@@ -53,7 +54,7 @@ class FromGitTest(ReadmeTest):
 
 class ProgramsTest(FromGitTest):
     def test_one_command_builds_and_installs(self) -> None:
-        system = self.system("bookworm")  # cannot see the clone or this machine's libraries
+        system = self.system(platform.freedesktop_os_release()["VERSION_CODENAME"])  # cannot see the clone or this machine's libraries
         prefix = os.path.relpath(system.root + "/opt/tools", self.directory / "syzygy")
         leftover = Path(system.root, "opt/tools/libexec/syzygy/library-of-an-earlier-version.so")
         leftover.parent.mkdir(parents=True)

@@ -358,6 +358,7 @@ TEST_F(PostgresStoreTest, WhoBuildsAnIndexConcurrentlyNeverWaitsForACommit) {
 }
 
 TEST_F(PostgresStoreTest, ItWorksThroughATransactionPooler) {
+  if (!test::Pooler::is_installed()) GTEST_SKIP() << "needs PgBouncer";
   const test::Pooler pooler(server());
   const std::string pooled = pooler.url(database()) + "?schema=" + backend_.schema();
   const auto direct = opened(url());
@@ -381,6 +382,7 @@ TEST_F(PostgresStoreTest, ItWorksThroughATransactionPooler) {
 
 // It lends a session for as long as the connection lives, so that LISTEN means something.
 TEST_F(PostgresStoreTest, ThroughAPoolerInSessionModeItListens) {
+  if (!test::Pooler::is_installed()) GTEST_SKIP() << "needs PgBouncer";
   const test::Pooler pooler(server(), "session");
   const auto store = opened(pooler.url(database()) + "?schema=" + backend_.schema());
   ASSERT_TRUE(store);
@@ -500,6 +502,7 @@ TEST_F(PostgresStoreTest, ItSaysWhatAnOperatorShouldKnow) {
   EXPECT_THAT(about["version"].text, HasSubstr("schema " + backend_.schema() + " at version 1"));
   EXPECT_EQ(about["durability"].verdict, store::StoreFinding::Verdict::kBad);  // the test's server does not fsync
   EXPECT_EQ(about["hints"].text, "pushed by LISTEN");
+  if (!test::Pooler::is_installed()) GTEST_SKIP() << "needs PgBouncer";
   const test::Pooler pooler(server());
   const auto pooled = opened(pooler.url(database()) + "?schema=" + backend_.schema());
   const auto findings = pooled->examine();

@@ -133,8 +133,14 @@ std::filesystem::path PostgresServer::programs() {
     version = number;
     newest = entry.path() / "bin";
   }
-  if (newest.empty()) throw std::runtime_error("no PostgreSQL server under /usr/lib/postgresql: install postgresql");
-  return newest;
+  if (!newest.empty()) return newest;
+  const char* path = std::getenv("PATH");
+  std::istringstream directories(path != nullptr ? path : "");
+  for (std::string directory; std::getline(directories, directory, ':');) {
+    const std::filesystem::path server = std::filesystem::canonical(directory + "/postgres", error);
+    if (!error) return server.parent_path();
+  }
+  throw std::runtime_error("no PostgreSQL server under /usr/lib/postgresql or on PATH: install postgresql");
 }
 
 PostgresServer& PostgresServer::shared() {
@@ -274,7 +280,7 @@ Pooler::Pooler(const PostgresServer& server, const std::string& mode) : director
                          "\nunix_socket_dir =\nauth_type = trust\nauth_file = " + (directory_ / "users").string() +
                          "\npool_mode = " + mode + "\nmax_client_conn = 200\ndefault_pool_size = 10\n");
   write_file(directory_ / "users", "\"postgres\" \"\"\n");
-  pid_ = start_server({"/usr/sbin/pgbouncer", config}, log);
+  pid_ = start_server({kProgram, config}, log);
   if (answers(pid_, url("postgres"), {})) return;
   pid_ = -1;
   throw std::runtime_error("pgbouncer does not start:\n" + contents(log));

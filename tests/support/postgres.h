@@ -77,6 +77,10 @@ class PostgresServer {
 // pgbouncer in front of a server.
 class Pooler {
  public:
+  static constexpr const char* kProgram = "/usr/sbin/pgbouncer";
+  // conda-forge has none, so a core test must ask.
+  static bool is_installed() { return std::filesystem::exists(kProgram); }
+
   explicit Pooler(const PostgresServer& server, const std::string& mode = "transaction");
   ~Pooler();
   Pooler(const Pooler&) = delete;

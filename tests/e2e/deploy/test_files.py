@@ -5,13 +5,12 @@ Run by ctest (e2e_deploy_files) through in_venv.py. $SYZYGYD and $SYZYGY name th
 
 import glob
 import os
-import platform
 import re
 import shutil
 import subprocess
 import tempfile
 import unittest
-from typing import Any, Dict, Iterator, List, Set
+from typing import Any, Dict, Iterator, List
 
 import kubernetes_validate
 import yaml
@@ -41,29 +40,6 @@ def containers(node: Any) -> Iterator[Dict[str, Any]]:
     elif isinstance(node, list):
         for value in node:
             yield from containers(value)
-
-
-def packages_to_run() -> List[str]:
-    """Those of packages.txt, as this Debian calls them."""
-    sections = dict(re.findall(r"^\[(.+)\]\n((?:[^\[\n].*\n)*)", read("packages.txt"), re.MULTILINE))
-    here = sections.get(f"debian {platform.freedesktop_os_release().get('VERSION_ID')}", "")
-    names = dict(line.split() for line in here.splitlines())
-    return [names.get(name, name) for name in sections["run"].split()]
-
-
-def with_dependencies(packages: List[str]) -> Set[str]:
-    """These packages and all that they depend on, as they are installed here."""
-    said = subprocess.run(["dpkg-query", "-W", "-f", "${Package}|${Depends}, ${Pre-Depends}\n"], check=True, capture_output=True, text=True)
-    needs = {}
-    for line in said.stdout.splitlines():
-        package, _, dependencies = line.partition("|")
-        needs[package] = set(re.findall(r"(?:^|[,|]\s*)([a-z0-9][a-z0-9.+-]+)", dependencies))
-    found: Set[str] = set()
-    todo = set(packages)
-    while todo:
-        found |= todo
-        todo = set().union(*(needs.get(package, set()) for package in todo)) - found
-    return found
 
 
 class BinariesTest(unittest.TestCase):
@@ -191,21 +167,6 @@ class FilesTest(unittest.TestCase):
                     file.write(unit.replace("/usr/bin/syzygyd", os.path.realpath(os.environ["SYZYGYD"])))
                 said = subprocess.run([analyze, "verify", "--man=no", path], capture_output=True, text=True, timeout=60)
                 self.assertEqual((said.returncode, said.stdout + said.stderr), (0, ""))
-
-    def test_the_list_has_every_library_that_the_binaries_load(self) -> None:
-        installed = with_dependencies(packages_to_run())
-        said = subprocess.run(["ldd", os.environ["SYZYGYD"], os.environ["SYZYGY"]], check=True, capture_output=True, text=True).stdout
-        libraries = {os.path.basename(os.path.realpath(path)) for path in re.findall(r"=> (/\S+)", said)}
-        self.assertGreater(len(libraries), 20)
-        owners: Dict[str, Set[str]] = {library: set() for library in libraries}
-        for path in glob.glob("/var/lib/dpkg/info/*.list"):  # as `dpkg -S` would, in a fraction of the time
-            with open(path) as file:
-                for line in file:
-                    name = line.rstrip("\n").rpartition("/")[2]
-                    if name in owners:
-                        owners[name].add(os.path.basename(path)[: -len(".list")].split(":")[0])
-        for library in libraries:
-            self.assertTrue(owners[library] & installed, f"{library} of {owners[library]} is missing: add it to [run] in packages.txt")
 
 
 if __name__ == "__main__":

@@ -338,25 +338,6 @@ class SelectionTest(MiniatureProject):
         self.assertFalse((self.root / "build").exists())
 
 
-class UnsupportedSystemTest(MiniatureProject):
-    def test_it_changes_nothing_and_prints_a_container_command(self) -> None:
-        self.write("bin/docker", '#!/bin/sh\nprintf "%s\\n" "$@"')
-        for release in ("ID=ubuntu\nVERSION_ID=24.04", "ID=debian\nVERSION_ID=11", "ID=debian"):
-            self.write("os-release", release)
-            before = set(self.root.rglob("*"))
-            output = self.execute("./dev", "test", "a|b c$", status=1, SYZYGY_OS_RELEASE=str(self.root / "os-release"))
-            self.assertEqual(set(self.root.rglob("*")), before)
-            # PATH holds only the fake docker, so that no real one can run.
-            arguments = self.execute("/bin/sh", "-c", output.splitlines()[-1], PATH=str(self.root / "bin")).splitlines()
-            self.assertIn(f"{self.root}:/src", arguments)
-            self.assertEqual(arguments[-6:], ["-w", "/src", "debian:12", "./dev", "test", "a|b c$"])
-
-    def test_help_and_version_work_anywhere(self) -> None:
-        missing = str(self.root / "missing")
-        self.assertEqual(self.execute("./dev", "version", SYZYGY_OS_RELEASE=missing), "1.2.3\n")
-        self.assertIn("./dev format", self.execute("./dev", "help", SYZYGY_OS_RELEASE=missing))
-
-
 class CiScriptTest(MiniatureProject):
     def setUp(self) -> None:
         super().setUp()
