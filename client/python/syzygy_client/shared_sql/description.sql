@@ -69,6 +69,7 @@ select jsonb_build_object(
     select format('USING INDEX %I', relname) from pg_index join pg_class on oid = indexrelid where indrelid = source.oid and indisreplident) end,
   'functions', (select jsonb_agg(jsonb_build_object('name', f.oid::regprocedure::text, 'definition', rtrim(pg_get_functiondef(f.oid), E'\n')))
     from pg_proc f where f.pronamespace <> 'pg_catalog'::regnamespace and f.proname !~ '^syzygy_'
+      and f.pronamespace is distinct from to_regnamespace('syzygy_dropped')
       and f.oid in (select tgfoid from pg_trigger g where tgrelid = source.oid and (g.tableoid, g.oid) in (select * from dependents))),
   'views', ({dependent views}),
   'publications', (select jsonb_agg(jsonb_build_object('name', pubname, 'definition', concat_ws(' ',

@@ -17,7 +17,7 @@ declare
   sizes text;
   has_value text;
   answer boolean;
-  is_published boolean := exists (select from pg_publication where puballtables);
+  is_published boolean;
   copy_name name;
   copy regclass;
   row_count bigint;
@@ -48,13 +48,7 @@ begin
     if answer then raise sqlstate 'SY003' using message = 'the copy would exceed its limit'; end if;
   end if;
 
-  if to_regnamespace('syzygy_dropped') is null then create schema syzygy_dropped; end if;
-  if not has_schema_privilege('public', 'syzygy_dropped', 'usage') and has_schema_privilege('syzygy_dropped', 'usage with grant option') then
-    grant usage on schema syzygy_dropped to public;
-  end if;
-  if not is_published and to_regclass('pg_publication_namespace') is not null then
-    is_published := exists (select from pg_publication_namespace where pnnspid = 'syzygy_dropped'::regnamespace);
-  end if;
+  {create schema of copies}
   copy_name := left(regexp_replace(lower(concat_ws('_', source.relname, (select attname from pg_attribute
     where attrelid = source.oid and array[attnum::int] = lost))) collate "C", '[^a-z0-9]+', '_', 'g'), 32) || '_' || txid_current();
   execute format('create /* syzygy */ %s table syzygy_dropped.%I using heap as select %s from %s',
@@ -86,6 +80,17 @@ begin
   perform set_config('syzygy.result', jsonb_build_object('name', copy::text, 'rows', row_count,
     'expires_at', to_char(expires_at, 'YYYY-MM-DD HH24:MI "UTC"'))::text, true);
 end
+
+--- create schema of copies
+-- Part of a block. Sets `is_published` if logical replication would send a logged table there.
+if to_regnamespace('syzygy_dropped') is null then create schema syzygy_dropped; end if;
+if not has_schema_privilege('public', 'syzygy_dropped', 'usage') and has_schema_privilege('syzygy_dropped', 'usage with grant option') then
+  grant usage on schema syzygy_dropped to public;
+end if;
+is_published := exists (select from pg_publication where puballtables);
+if not is_published and to_regclass('pg_publication_namespace') is not null then
+  is_published := exists (select from pg_publication_namespace where pnnspid = 'syzygy_dropped'::regnamespace);
+end if;
 
 --- is built in
 -- A condition on a row of pg_attribute. A reg* value or an aclitem refers to an OID, and would also stop pg_upgrade.

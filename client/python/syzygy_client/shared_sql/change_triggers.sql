@@ -1,0 +1,231 @@
+-- The triggers that write a change log. See change_log.sql.
+--
+-- A trigger names no column, so it obstructs no DDL. Other sessions evaluate only its WHEN, so one that is left behind cannot fail their writes.
+
+--- table layout
+-- The columns of `relation` by number, and its key.
+select jsonb_build_object('schema', nspname, 'table', relname,
+  'columns', (select coalesce(jsonb_object_agg(attnum, array[attname::text, format_type(atttypid, atttypmod)]), '{}')
+              from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped and attgenerated = ''),
+  'key', (select indkey[0:indnkeyatts - 1] from pg_index
+          where indrelid = c.oid and indisunique and indisvalid and indimmediate and not indisexclusion and indpred is null and indexprs is null
+            and not exists (select from pg_attribute where attrelid = c.oid and attnum = any (indkey[0:indnkeyatts - 1])
+                              and (not attnotnull or attgenerated <> ''))
+          order by indisprimary desc, indexrelid limit 1))::text
+from pg_class c join pg_namespace n on n.oid = relnamespace where c.oid = relation
+
+--- value as json
+-- A format for a value of the type `t`: its text under "copy settings". Applying those costs more than the rest of the trigger, so the common
+-- types avoid it.
+case when t.oid = any ('{int2, int4, int8}'::regtype[]) then 'coalesce(%1$s::text, ''null'')'
+else 'coalesce(pg_catalog.to_json(' || case when t.oid = any ('{text, varchar, uuid, numeric, json, jsonb}'::regtype[]) then '%1$s::text'
+  else format('case when pg_catalog.num_nulls(%%1$s) = 1 then null when %s then pg_catalog.concat(%%1$s) else syzygy_dropped.%s_text(%%1$s) end', case
+    when t.oid = any ('{bool, bpchar, inet, _text, _varchar, _int4, _int8}'::regtype[]) or t.typtype = 'e' then 'true'
+    when t.oid = any ('{float4, float8}'::regtype[]) then 'pg_catalog.current_setting(''extra_float_digits'')::int > 0'
+    when t.oid = any ('{date, timestamp, timestamptz}'::regtype[])
+      then 'pg_catalog.current_setting(''DateStyle'') ^@ ''ISO'' and pg_catalog.current_setting(''TimeZone'') in (''UTC'', ''Etc/UTC'', ''GMT'')'
+    else 'false' end, log) end || ')::text, ''null'')' end
+
+--- value is lost
+-- A format for the old and the new value of the column `a` of the type `t`. For most types, equal values can still differ, as 1.5 and 1.50 do.
+case when a.attnum > known then 'false' else case when a.attnum = any (fresh) then 'pg_catalog.num_nulls(%1$s) = 0 and ' else '' end || case
+  when t.oid = any ('{int2, int4, int8, bool, uuid, date, timestamp, timestamptz}'::regtype[]) then '%1$s is distinct from %2$s'
+  when t.oid = any ('{text, varchar}'::regtype[]) then '%1$s::text collate pg_catalog."C" is distinct from %2$s::text'
+  else 'pg_catalog.record_image_ne(row(%1$s), row(%2$s))' end end
+
+--- cell expressions
+-- The code for each column of `layout`, as arguments of concat(), by the list that it belongs to. A changed key adds a space to "changed", which
+-- is enough to have the entry written.
+select a.attnum, list, code
+from pg_attribute a join pg_type t on t.oid = a.atttypid
+cross join concat('"', replace(attname, '"', '""'), '"') quoted  -- quote_ident() does not know the keywords of PL/pgSQL
+cross join lateral (select 'OLD.' || quoted, 'NEW.' || quoted, {value as json}) field (was, becomes, as_json)
+cross join lateral (select layout -> 'key' = 'null' or layout -> 'key' @> to_jsonb(attnum), format({value is lost}, was, becomes),
+  format(''',%s,'', %s, '','', %s', attnum, format(as_json, was), format(as_json, becomes))) parts (in_key, is_lost, cell)
+cross join lateral (values (case when in_key then 'key' else 'others' end, cell),
+  ('changed', format('case when %s then %s end', is_lost, case when in_key then ''' ''' else 'pg_catalog.concat(' || cell || ')' end))) lists (list, code)
+where a.attrelid = relation and layout -> 'columns' ? attnum::text
+
+--- collect entry
+-- A format for the expression that adds a row's entry to syzygy.entries, given the table, the lists "key", "changed" and "others", the
+-- operation and the partition. It is true when a chunk is complete; three fit on a page.
+pg_catalog.octet_length(pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || coalesce(
+  pg_catalog.concat(',' || pg_catalog.chr(10) || '["', %5$s::"char", '",%1$s,', case %6$s when '%1$s' then '0' else %6$s::text end, ',',
+    pg_catalog.pg_trigger_depth(), %2$s)
+  || case when %5$s = 'UPDATE' then nullif(pg_catalog.concat(%3$s), '')
+    when case %5$s when 'DELETE' then pg_catalog.set_config('syzygy.deleted_%1$s', 'on', true)
+      else pg_catalog.current_setting('syzygy.deleted_%1$s', true) end = 'on' then pg_catalog.concat(%4$s)
+    else '' end || ']', ''), true)) > 2500
+
+--- trigger function
+-- A format. After DDL on its table, the function replaces itself, and evaluates the new expression for the current row.
+begin
+  {admit applier}
+  if syzygy_dropped.%2$s_layout('%3$s'::pg_catalog.regclass) = %4$L then
+    if (%5$s) then perform syzygy_dropped.%2$s_store(); end if;
+    return null;
+  end if;
+  declare
+    renewed record := syzygy_dropped.%2$s_generate(%2$L, '%3$s', %1$L, %6$s, %7$L);
+  begin
+    perform pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || renewed.layout_entry, true);
+    execute 'select ' || renewed.collect || ' from (select ($1).*) old, (select ($2).*) new, (select $3, $4) fired (op, part)'
+      using OLD, NEW, TG_OP, TG_RELID;
+    perform syzygy_dropped.%2$s_store();
+    return null;
+  end;
+end
+
+--- generate trigger function
+-- The body of the function that writes the trigger function of `relation`. Columns above `known` are the step's own. A NULL in a `fresh` column,
+-- which this release has added, is not worth keeping.
+declare
+  {enter block}
+  layout jsonb;
+  lists jsonb;
+  template text := $collect${collect entry}$collect$;
+  arguments text[];
+begin
+  execute format('select syzygy_dropped.%s_layout($1)', log) into layout using relation;
+  layout_entry := ',' || chr(10) || json_build_array('L', relation, 0, 0, layout::text)::text;
+  -- A function takes at most 100 arguments.
+  select jsonb_object_agg(list, code) into lists from (
+    select list, case count(*) when 1 then min(code) else string_agg('pg_catalog.concat(' || code || ')', ', ' order by first) end as code
+    from (select list, min(attnum) as first, string_agg(code, ', ' order by attnum) as code from ({cell expressions}) cells group by list, attnum / 20) groups
+    group by list) joined;
+  arguments := array[relation::text, coalesce(lists ->> 'key', 'null'), coalesce(lists ->> 'changed', 'null'), coalesce(lists ->> 'others', 'null')];
+  collect := format(template, variadic arguments || array['fired.op', 'fired.part']);
+  execute format('create or replace function syzygy_dropped.%s_%s() returns trigger language plpgsql security definer as %L', log, relation,
+    format($trigger${trigger function}$trigger$, applier, log, relation, layout, format(template, variadic arguments || array['TG_OP', 'TG_RELID']),
+      known, fresh));
+  {leave block}
+end
+
+--- arm table
+-- A block that takes SHARE ROW EXCLUSIVE. The request is {"log", "relation"}, and may have "fresh", the [{"table", "column"}] that this release
+-- has added. Within the step's transaction, "added" names the columns that the step has already added.
+begin
+  {prepare trigger};
+  {add trigger};
+end
+
+--- prepare trigger
+-- A block: the part of "arm table" that needs no lock on the table.
+declare
+  fresh pg_catalog.int4[] := array(
+    select attnum from pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('syzygy.request')::jsonb -> 'fresh') f ("table" text, "column" name)
+    join pg_catalog.pg_attribute on attrelid = (pg_catalog.current_setting('syzygy.request')::jsonb ->> 'relation')::oid and attname = "column"
+    cross join lateral (select "table") given (spelled) where attrelid = {spelled table});
+  {enter block}
+  {requested log}
+  relation regclass := (request ->> 'relation')::oid;
+  routine text := format('syzygy_dropped.%I', log || '_' || relation::oid);
+  known int;
+  layout_entry text;
+begin
+  select coalesce((select min(attnum) - 1 from pg_attribute where attrelid = relation and request -> 'added' ? attname), relnatts) into known
+  from pg_class where oid = relation;
+  if found then
+    if not (select pg_has_role(relowner, 'usage') from pg_class where oid = relation) then
+      raise insufficient_privilege using message = format('must be owner of table %s', relation);
+    end if;
+    execute format('select layout_entry from syzygy_dropped.%I($1, $2, session_user, $3, $4)', log || '_generate')
+      into layout_entry using log, relation, known, fresh;
+    execute format('insert into syzygy_dropped.%I (entries) values ($1)', log) using layout_entry;
+    execute format('grant execute on function %s to public', routine);  -- for the role that adds a partition
+  end if;
+  {leave block}
+end
+
+--- add trigger
+-- A block: the rest of "arm table". It reuses an idle trigger.
+declare
+  {enter block}
+  {requested log}
+  relation regclass := (request ->> 'relation')::oid;
+  routine text := format('syzygy_dropped.%I', log || '_' || relation::oid);
+  trigger_name name;
+begin
+  if exists (select from pg_class where oid = relation) then
+    execute format('lock table %s %s in share row exclusive mode', (select 'only' from pg_class where oid = relation and relkind = 'r'), relation);
+    trigger_name := coalesce(
+      (select tgname from pg_trigger where tgrelid = relation and (tgfoid = routine::regproc or {is idle trigger}) order by tgfoid desc limit 1),
+      format('~syzygy_keep_%s_%s', log, relation::oid));
+    execute format('create or replace trigger %I after insert or update or delete on %s for each row '
+      'when (current_setting(''syzygy.keep'', true) = %L) execute function %s()', trigger_name, relation, log, routine);
+    execute format('alter table %s enable always trigger %I', relation, trigger_name);
+  end if;
+  {leave block}
+end
+
+--- interrupt autovacuum
+-- A block for a transaction of its own, before a trigger is added or removed. The request is {"relation"}. A backfill starts an autovacuum, which
+-- yields only to a session that has waited in the queue for deadlock_timeout. Waiting for this lock blocks no query.
+declare
+  {enter block}
+begin
+  perform set_config('lock_timeout', '2s', true);
+  execute format('lock table %s in share update exclusive mode', (current_setting('syzygy.request')::jsonb ->> 'relation')::oid::regclass);
+  {leave block}
+exception when others then
+  null;  -- the next transaction meets the same obstacle, and reports it
+end
+
+--- log triggers
+-- A subquery, given `log`: its rows of pg_trigger, including those of partitions. Every change of a trigger changes its `version`.
+(select g.*, pg_catalog.concat(g.xmin, g.ctid) as version from pg_catalog.pg_trigger g where g.oid = any (array(
+   select objid from pg_catalog.pg_depend where refclassid = 'pg_catalog.pg_proc'::regclass and refobjid = any (array {log functions})
+     and classid = 'pg_catalog.pg_trigger'::regclass)))
+
+--- is idle trigger
+-- A condition on a row of pg_trigger: "disarm table" could not drop it.
+(tgfoid = 'pg_catalog.suppress_redundant_updates_trigger'::regproc and tgname ~ '^~syzygy_keep_' and tgparentid = 0)
+
+--- keeping triggers
+-- $1 is {"log", "replicas"}: a log, or null for the idle triggers, and the number of standbys whose queries the caller waits for. Returns
+-- [{"relation", "schema", "name", "trigger", "may_drop"}]. Any other standby would replay the lock of DROP TRIGGER, and block its readers.
+select /* syzygy */ coalesce(pg_catalog.jsonb_agg({table reference} || pg_catalog.jsonb_build_object('trigger', tgname, 'may_drop',
+    (select pg_catalog.count(*) from pg_catalog.pg_stat_get_wal_senders() sender, pg_catalog.pg_stat_get_activity(sender.pid) where datid is null)
+      <= coalesce(($1::jsonb ->> 'replicas')::int, 0)) order by c.oid), '[]')::text
+from (select $1::jsonb ->> 'log') given (log)
+cross join lateral (select tgrelid, tgname from {log triggers} armed where tgparentid = 0
+  union all select tgrelid, tgname from pg_catalog.pg_trigger where log is null and {is idle trigger}) triggers
+join pg_catalog.pg_class c on c.oid = tgrelid join pg_catalog.pg_namespace n on n.oid = c.relnamespace
+where log is not null or pg_catalog.pg_has_role(c.relowner, 'usage')
+
+--- disarm table
+-- A block. The request is one of the "keeping triggers", with "drop" added. Dropping takes ACCESS EXCLUSIVE. Otherwise SHARE ROW EXCLUSIVE is
+-- enough, and an idle trigger remains for "arm table" to reuse. It names a built-in function, so that a dump needs nothing of syzygy_dropped.
+declare
+  {enter block}
+  request jsonb := current_setting('syzygy.request');
+  relation regclass := (request ->> 'relation')::oid;
+  trigger_name name := request ->> 'trigger';
+begin
+  if not exists (select from pg_trigger where tgrelid = relation and tgname = trigger_name) then
+    null;
+  elsif request -> 'drop' = 'true' then
+    execute format('drop trigger %I on %s', trigger_name, relation);
+  else
+    execute format('create or replace trigger %I after delete on %s for each row when (false) execute function suppress_redundant_updates_trigger()',
+      trigger_name, relation);
+    execute format('alter table %s disable trigger %I', relation, trigger_name);
+  end if;
+  {leave block}
+end
+
+--- drop idle triggers
+-- A block for the end of a step, without a request. It takes no lock that the step does not hold.
+declare
+  {enter block}
+  locked oid[] := array(select relation from pg_lock_status() where pid = pg_backend_pid() and mode = 'AccessExclusiveLock' and locktype = 'relation');
+  idle record;
+begin
+  for idle in select tgname, tgrelid::regclass from pg_trigger join pg_class c on c.oid = tgrelid
+    where tgrelid = any (locked) and {is idle trigger} and pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'usage')
+  loop
+    continue when not array(select relid::oid from pg_partition_tree(idle.tgrelid)) <@ locked;
+    execute format('drop trigger %I on %s', idle.tgname, idle.tgrelid);
+  end loop;
+  {leave block}
+end
