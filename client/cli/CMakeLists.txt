@@ -30,7 +30,8 @@ syzygy_library(syzygy_cli
   commands/sidecar.cpp commands/status.cpp commands/target_command.cpp commands/verify.cpp commands/vote.cpp commands/wait.cpp
   commands/dropped.cpp commands/workload.cpp
   output/activity_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/run_result.cpp output/target_report.cpp
-  run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp)
+  run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp
+  output/steps_json.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_portable syzygy_workflow syzygy_access)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli syzygy_grpc_log)

@@ -32,6 +32,9 @@ syzygy_library(syzygy_workflow
   run/dropped_data.cpp run/native_runner.cpp run/region_vote.cpp run/regional.cpp run/run_end.cpp run/step_gate.cpp run/take_back.cpp run/tool_history.cpp run/usage_veto.cpp
   text/backfill_report.cpp text/daemon_text.cpp text/messages.cpp text/next_command.cpp text/progress.cpp text/region_terms.cpp
   text/reconnect_text.cpp text/usage_report.cpp run/rollback_advice.cpp pending/repeatables.cpp text/repeatable_text.cpp
-  pending/pending_java.cpp)
+  pending/pending_java.cpp
+  release/recent_ids.cpp
+  run/row_counts.cpp text/row_count_text.cpp
+  repair/changed_rows.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
   syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -71,6 +71,7 @@ struct Config {
   // Copies of dropped data; see KeepOptions in db/options.h.
   Duration keep_dropped{0};  // 0: none are kept
   std::uint64_t keep_dropped_limit = std::uint64_t{1} << 30;
+  std::string keep_changed;  // "try", "require" or "off"; empty: not set, which means off
   std::vector<std::string> discard_dropped;
   std::vector<std::string> accept_data_loss;  // migrations; see pending/foreseen_losses.h
 
@@ -106,6 +107,7 @@ struct Config {
 
   std::vector<std::string> repeatable;  // [FILE=]run or [FILE=]skip; see pending/repeatables.h
   bool application_given = false;       // then `dropped` sees only its copies
+  bool rehearse = false;                // see run/rehearsal.h
 };
 
 struct MigrateOptions {
@@ -173,6 +175,7 @@ struct DroppedOptions {
   bool dry_run = false;
   bool overwrite = false;
   bool allow_outdated = false;
+  bool partial = false;
 };
 
 struct LintRequest {

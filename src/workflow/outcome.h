@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "applier/counting/step_report.h"
 #include "syzygy/v1/syzygy.pb.h"
 #include "workflow/exit_codes.h"
 
@@ -46,6 +47,7 @@ struct Ended {
   std::optional<v1::Round> round = std::nullopt;  // set if the daemon reported the round's outcome
   std::size_t steps_done = 0;  // of this process's plan, by any party, including a prefix before the last round
   std::vector<std::string> pending = {};
+  std::vector<applier::StepReport> steps = {};  // that this process has run
 
   [[nodiscard]] bool is_applied() const { return outcome == Outcome::kApplied || outcome == Outcome::kAlreadyApplied; }
 };

@@ -7,6 +7,7 @@
 
 #include "base/escaping.h"
 #include "client/cli/output/result.h"
+#include "client/cli/output/steps_json.h"
 #include "workflow/check/schema_file.h"
 
 namespace syzygy::cli {
@@ -74,6 +75,7 @@ int finish(const Context& context, const workflow::Ended& ended) {
       {"by_this_process", ended.by_this_process},
       {"steps_done", ended.steps_done},
   };
+  if (settings.command != "exec") result["steps"] = step_reports_json(ended.steps, settings.rehearse);
   if (!settings.regions.empty()) result["pending"] = boost::json::array(ended.pending.begin(), ended.pending.end());
   if (ended.exit_code != kExitOk) {
     Error error = workflow::plain_error(message);

@@ -9,5 +9,8 @@ syzygy_library(syzygy_applier
   history/writer.cpp
   steps/backfill_run.cpp steps/keeping_operation.cpp steps/keyed_backfill.cpp steps/legacy_swap.cpp steps/non_transactional.cpp steps/operation.cpp
   steps/paged_backfill.cpp steps/partition_indexes.cpp
-  steps/statement_sender.cpp steps/tool_step.cpp steps/transactional.cpp steps/unit_runner.cpp steps/validation.cpp steps/validator.cpp)
+  steps/statement_sender.cpp steps/tool_step.cpp steps/transactional.cpp steps/unit_runner.cpp steps/validation.cpp steps/validator.cpp
+  backfill/rematch.cpp
+  changes/change_keeper.cpp changes/keeping_triggers.cpp changes/step_writes.cpp
+  counting/step_counter.cpp)
 target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite)

@@ -6,6 +6,8 @@
 #include "applier/backfill/control.h"
 #include "applier/backfill/worker.h"
 #include "applier/catalog.h"
+#include "applier/changes/keeping_triggers.h"
+#include "applier/counting/step_counter.h"
 #include "applier/diagnosis.h"
 #include "applier/fence/break_glass.h"
 #include "applier/fence/claimer.h"
@@ -26,7 +28,9 @@ namespace {
 class GuardedTarget final : public Target {
  public:
   GuardedTarget(std::unique_ptr<db::Driver> driver, Replicas replicas, db::TargetOptions options)
-      : session_(std::move(driver), std::move(replicas), std::move(options)) {}
+      : session_(std::move(driver), std::move(replicas), std::move(options)) {
+    if (db::Counting* counting = session_.db().counting()) counter_.emplace(*counting);
+  }
 
   [[nodiscard]] std::string describe() const override { return session_.describe(); }
 
@@ -123,7 +127,13 @@ class GuardedTarget final : public Target {
     return backfill_controller_.control_backfill(id, decision);
   }
 
+  StepCounter* counter() override { return counter_ ? &*counter_ : nullptr; }
+  bool is_rehearsal_copy() override { return session_.db().is_rehearsal_copy(); }
+
   bool had_copies() override { return session_.db().keeping() != nullptr && session_.db().keeping()->had_copies(); }
+  void remove_keeping_triggers(const OnProgress& progress, const std::stop_token& stop) override {
+    applier::remove_keeping_triggers(services_, progress, stop);
+  }
   Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
                                                   const KeepOptions& keep) override {
     return applier::foresee_copies(session_, step, keep);
@@ -153,8 +163,10 @@ class GuardedTarget final : public Target {
       tool_history_.invalidate();
       return Changed{"the migration tool has applied step " + step.step.id.value + " itself"};
     }
+    if (counter_) counter_->begin(step);
     StepRunner runner(services_, {run, step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();
+    leave_tool_history_uncounted();
     if (std::holds_alternative<Applied>(result)) {
       tool_history_.note_applied(step.step, reporter_.has_warned());
     } else {
@@ -179,6 +191,16 @@ class GuardedTarget final : public Target {
   }
 
  private:
+  // The first step may have created that table.
+  void leave_tool_history_uncounted() {
+    if (!counter_) return;
+    if (const auto& captured = session_.options().captured_table) {
+      counter_->leave_out(to_string(*captured));
+    } else if (const auto kept = tool_history_.table()) {
+      counter_->leave_out(kept->table);
+    }
+  }
+
   TargetSession session_;
   ToolHistory tool_history_{session_};
   HistoryReader reader_{session_, tool_history_};
@@ -197,6 +219,7 @@ class GuardedTarget final : public Target {
   BackfillController backfill_controller_{session_};
   DdlGuardInstaller ddl_guard_{session_};
   Diagnosis diagnosis_{session_, reader_, ddl_guard_};
+  std::optional<StepCounter> counter_;
 };
 
 }  // namespace

@@ -28,6 +28,7 @@
 #include "base/plan.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "db/change_options.h"
 #include "db/options.h"
 #include "db/types.h"
 #include "history/record_ahead.h"
@@ -153,6 +154,7 @@ enum class KeepMode : std::uint8_t {
 struct KeepOptions {
   KeepMode mode = KeepMode::kOff;
   std::vector<migration::MovedColumn> moved = {};  // by the earlier steps of its migration
+  db::ChangeOptions changes = {};
 };
 
 struct ApplyOptions {
@@ -221,6 +223,8 @@ struct BackfillWork {
   std::string who;
   Duration time_max = Duration::max();             // checked between batches
   std::vector<history::KnownStep> directory = {};  // needed only while another tool's table is kept
+  // Replaces the mode and the limit of a backfill that was queued with keep_changed.
+  std::optional<db::ChangeOptions> changes = std::nullopt;
 };
 
 enum class BackfillEnd : std::uint8_t {
@@ -250,6 +254,8 @@ class StepTarget {
   virtual SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
                               const OnProgress& progress, std::stop_token stop) = 0;
 };
+
+class StepCounter;  // counting/step_counter.h
 
 class Target : public StepTarget {
  public:
@@ -374,8 +380,15 @@ class Target : public StepTarget {
   virtual Result<BackfillEnd> work_on_backfill(const BackfillWork& work, const OnProgress& progress,
                                                std::stop_token stop) = 0;
 
+  // What the steps have done to the rows. Null if the database does not count them.
+  virtual StepCounter* counter() { return nullptr; }
+  // Whether the database is marked as a copy for `migrate --rehearse`. Costs no round trip.
+  virtual bool is_rehearsal_copy() { return false; }
+
   // Whether the database may have copies of dropped data from earlier runs. Costs no round trip.
   virtual bool had_copies() = 0;
+  // Removes the keeping triggers that earlier runs have left. What it cannot remove is reported as a warning.
+  virtual void remove_keeping_triggers(const OnProgress& progress, const std::stop_token& stop) = 0;
   // Why the step could not keep its copies if it ran now. Only reads.
   virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
                                                           const KeepOptions& keep) = 0;

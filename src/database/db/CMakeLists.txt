@@ -1,4 +1,4 @@
-set(shared_sql ledger locks copies plan_copies take_copy description)
+set(shared_sql ledger locks copies plan_copies take_copy change_log change_triggers watch_changes description counts)
 list(TRANSFORM shared_sql REPLACE ".+" "${CMAKE_SOURCE_DIR}/client/python/syzygy_client/shared_sql/\\0.sql")
 list(TRANSFORM shared_sql PREPEND "kSharedSql=" OUTPUT_VARIABLE constants)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)
@@ -17,7 +17,9 @@ syzygy_library(syzygy_db_postgres
   postgres/advice.cpp postgres/split_support.cpp postgres/backfilling.cpp postgres/connect.cpp postgres/ddl_guard.cpp postgres/doctor.cpp postgres/driver.cpp postgres/estimate.cpp
   postgres/legacy_swap.cpp postgres/locks.cpp postgres/message.cpp postgres/password_command.cpp postgres/recovery.cpp postgres/session.cpp
   postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/dependency_graph.cpp postgres/create_database.cpp postgres/dependents.cpp
-  postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp postgres/partition_indexes.cpp)
+  postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp postgres/partition_indexes.cpp
+  postgres/change_log.cpp
+  postgres/counting.cpp postgres/lock_log.cpp postgres/reading.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)

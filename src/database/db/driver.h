@@ -109,6 +109,7 @@ enum class ErrorClass : std::uint8_t {
 };
 
 class Backfilling;   // backfilling.h
+class Counting;      // counting.h
 class Keeping;       // keeping.h
 class SplitSupport;  // split_support.h
 
@@ -123,6 +124,10 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   virtual Replication* replication() { return nullptr; }
   virtual SplitSupport* split_support() { return nullptr; }
   virtual Keeping* keeping() { return nullptr; }
+  virtual Counting* counting() { return nullptr; }
+
+  // Whether the database had the schema syzygy_rehearsal when this session began.
+  [[nodiscard]] virtual bool is_rehearsal_copy() const { return false; }
 
   // Whether a write transaction excludes every other one. Writers then poll for the lock instead of queueing for it.
   [[nodiscard]] virtual bool has_single_writer() const { return false; }

@@ -8,6 +8,8 @@
 #include "base/name.h"
 #include "client/cpp/client.h"
 #include "db/pacing.h"
+#include "workflow/run/dropped_data.h"
+#include "workflow/run/row_counts.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
@@ -24,6 +26,7 @@ class WorkerLoop {
     work_.incarnation = random_incarnation();
     work_.who = config_.party.empty() ? actor_of(config_) : config_.party + " (" + actor_of(config_) + ")";
     work_.directory = std::move(directory);
+    if (!config_.keep_changed.empty()) work_.changes = change_options(config_);
     const db::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
     for (;;) {
       if (context_.quit.stop_requested()) return interrupted();
@@ -85,8 +88,11 @@ class WorkerLoop {
       activity_.backfill(to_activity(*progress.backfill));
       if (progress.backfill->done > free->done) unreachable_.reset();
     };
+    RowCountReporter row_counts(context_, target_);
+    row_counts.begin(*free);
     const auto ended = target_.work_on_backfill(work_, on_progress, context_.quit);
     context_.reporter.show("");
+    row_counts.finish(ended && *ended == applier::BackfillEnd::kComplete);
     if (ended) return *ended == applier::BackfillEnd::kUnavailable ? rest(deadline) : Attempt<void>{};
     if (ended.error().reason != "BACKFILL_FAILED") return after_error(ended.error(), deadline);
     // The others may still succeed.

@@ -15,6 +15,7 @@
 #include "workflow/run/backfill_wait.h"
 #include "workflow/run/dropped_data.h"
 #include "workflow/run/filtered_rows.h"
+#include "workflow/run/row_counts.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/progress.h"
@@ -201,9 +202,11 @@ class DirectRun {
     request.allow_filtered_rows = steps_allowing_filtered_rows(config_, migrations_.directory(), *plan);
     request.keep = keep_modes(config_, migrations_.directory(), *plan, started.snapshot);
     request.settle_max = database_wait_limit(config_);
-    const bool has_clients = may_have_prepared_statements(config_, *plan);
+    const bool has_clients = may_have_prepared_statements(config_, migrations_.directory(), *plan);
+    RowCountReporter row_counts(context_, migrations_.target());
     const applier::RunSummary summary = applier::apply_steps(
-        migrations_.target(), request, reporting_observer(context_.reporter, plan->plan, has_clients), context_.quit);
+        migrations_.target(), request,
+        row_counts.added_to(reporting_observer(context_.reporter, plan->plan, has_clients)), context_.quit);
     const std::string step = summary.index < plan->steps.size() ? plan->steps[summary.index].step.id.value : "";
     Ended ended = std::visit(DirectEnding{context_, migrations_, step}, summary.ending);
     ended.steps_done = summary.index;
@@ -262,6 +265,7 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
     ended = DirectRun(context, migrations, args, planner).run();
   } while (backfills.runs_again(ended));
   update_tool_history(context, migrations, ended);
+  ended.steps = step_reports(migrations.target());
   return ended;
 }
 

@@ -10,6 +10,7 @@
 #include "workflow/run/region_vote.h"
 #include "workflow/run/regional.h"
 #include "workflow/run/rollback_advice.h"
+#include "workflow/run/row_counts.h"
 #include "workflow/run/tool_history.h"
 #include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
@@ -122,7 +123,7 @@ Ended coordinate(const Context& context, const MigrateOptions& args, const std::
   Ended ended = apply_plan(context, client, runner);
   apply_before_refusal(context, args, client, runner, ended);
   end_vote_after_refusal(context, *client, runner.migrations(), ended);
-  check_deployable(context, args, *client, runner.migrations().directory(), ended);
+  check_deployable(context, args, *client, runner, ended);
   record_pipeline(context, *client, ended);
   migrations = std::move(runner.migrations());
   return ended;
@@ -138,10 +139,19 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
     if (auto failed = args.deployed ? end_vote_for_others(context, *client, *target, migrations) : std::nullopt) {
       return std::move(*failed);
     }
-    const auto applied = apply_ready(context, args, client, *target, migrations);
-    if (applied && applied->exit_code != kExitOk) return *applied;
-    rollout = await_rollout(context, args, *client, migrations);
-    if (!rollout) return applied ? after_applying(*applied, rollout.error()) : rollout.error();
+    std::optional<Ended> applied;
+    bool has_failed = false;
+    const auto apply = [&](const v1::Target& current) -> std::expected<bool, Ended> {
+      auto ended = apply_ready(context, args, client, current, migrations);
+      if (!ended) return false;
+      has_failed = ended->exit_code != kExitOk;
+      if (has_failed) return std::unexpected(std::move(*ended));
+      if (applied) ended->steps_done += applied->steps_done;
+      applied = std::move(ended);
+      return true;
+    };
+    rollout = await_rollout(context, args, *client, migrations, apply);
+    if (!rollout) return applied && !has_failed ? after_applying(*applied, rollout.error()) : rollout.error();
   }
   Config config = context.config;
   if (!args.unattended_given) config.unattended = rollout->has_reports;
@@ -155,6 +165,7 @@ Ended run_coordinated(const Context& context, const MigrateOptions& args, const 
   const bool reverts_post_deploy = advise_before_revert(context, migrations);
   Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
                                     : coordinate(context, args, client, migrations);
+  ended.steps = step_reports(migrations.target());
   attend_to_copies(context, migrations, ended, client.get());
   if (!context.config.revert_to.empty() && ended.steps_done > 0)
     advise_after_revert(context, *client, reverts_post_deploy);

@@ -13,11 +13,13 @@
 #include "workflow/daemon/summaries.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/release_verdict.h"
+#include "workflow/release/compatibility.h"
 #include "workflow/release/manifest.h"
 #include "workflow/run/cancellation.h"
 #include "workflow/run/dropped_data.h"
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/region_vote.h"
+#include "workflow/run/row_counts.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
 #include "workflow/text/backfill_report.h"
@@ -62,6 +64,7 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
   if (auto unknown = applier::last_of_unknown_stage(plan)) last_unknown_ = std::move(unknown);
   const auto superseded = SYZYGY_TRY(migrations_.repeatables().superseded(current->snapshot, plan));
   Pending pending = to_pending(*current, identity);
+  may_be_rollback_ = may_predate(migrations_.directory(), history::applied_steps(current->snapshot));
   if (pending.snapshot) list_repeatable_texts(superseded, *pending.snapshot);
   return pending;
 }
@@ -204,7 +207,7 @@ Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& pla
   first_deployment_ = applier::is_first_deployment(*current);
   allow_filtered_rows_ = steps_allowing_filtered_rows(context_.config, migrations_.directory(), *current);
   keep_ = keep_modes(context_.config, migrations_.directory(), *current, claim.snapshot);
-  has_clients_ = may_have_prepared_statements(context_.config, *current);
+  has_clients_ = may_have_prepared_statements(context_.config, migrations_.directory(), *current);
   steps_ = std::move(current->steps);
   empty_database_ = claim.snapshot.is_of_empty_database();
   new_relations_ = applier::new_relations(claim.snapshot, steps_);
@@ -232,7 +235,9 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
   GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
   VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
-  const applier::RunSummary summary = applier::apply_steps(target, request, observer, stop.token());
+  RowCountReporter row_counts(context_, migrations_.target());
+  const applier::RunSummary summary =
+      applier::apply_steps(target, request, row_counts.added_to(observer), stop.token());
 
   const bool between_steps = gated.end() || target.refusal();
   if (!fenced_ && (between_steps || applier::statements_have_ended(summary.ending)))

@@ -263,6 +263,9 @@ until psql "$SUBSCRIBER_URL" -c 'TABLE users' | grep -q new; do sleep 0.1; done
         self.locally(examples("docs/backfills.md", ""), """psql "$DATABASE_URL" -c "UPDATE users SET email = 'ADA@example.com'"\n""")
         self.assertEqual(self.query(self.database, "SELECT DISTINCT email FROM users"), [("ada@example.com",)])
 
+    def test_row_counts(self):
+        self.locally(examples("docs/rows.md", "See what a step changed"))
+
     def test_json_output(self):
         self.in_a_region(examples("docs/api.md", "JSON output"))
 

@@ -6,6 +6,7 @@
 #include "applier/repeat.h"
 #include "applier/row_access.h"
 #include "applier/statements.h"
+#include "db/counting.h"
 #include "migration/rewrite/sql/swap.h"
 
 namespace syzygy::applier {
@@ -26,6 +27,7 @@ db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t e
     if (done && is_swap(i) && (i == from || !is_swap(i - 1))) done = prepare_swaps(i, end, waits);
     if (done) done = waiter.take_locks(i);
     if (done) done = db_.submit({step_.statements[i].sql(), i, announce}, waits);
+    if (done && db_.counting() != nullptr && does_work(step_, i)) db_.counting()->note_locks();
     // The server parses a whole message with the settings that it had when the message arrived.
     if (done && other_syntax && sets_syntax(step_, i)) done = db_.send();
     if (done) continue;

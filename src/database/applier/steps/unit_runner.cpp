@@ -7,8 +7,20 @@
 #include "applier/repeat.h"
 #include "applier/statements.h"
 #include "applier/steps/partition_indexes.h"
+#include "db/counting.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::applier {
+namespace {
+
+// False for settings, transaction control, VACUUM and concurrent builds.
+bool may_write_rows(const migration::PlannedStep& step, std::size_t index) {
+  if (bracket_of(step.statements[index].text) != Bracket::kNone) return false;
+  return commits_itself(step, index) != Commits::kNever ||
+         (does_work(step, index) && step.analyses[index].in_transaction == migration::InTransaction::kAllowed);
+}
+
+}  // namespace
 
 std::size_t end_of_unit(const migration::PlannedStep& step, std::size_t index) {
   const std::size_t count = step.statements.size();
@@ -113,13 +125,20 @@ std::expected<void, Rejection> UnitRunner::run_statement(std::size_t index, db::
   const auto before = commits == Commits::kNever ? std::nullopt : recovery->transactions_begun();
   if (context_.stop.stop_requested()) return std::unexpected(Rejection{stopped_error(), index, ""});
   waits.on_statement(index);
-  auto done = db_.run(step_.statements[index].sql(), waits);
+  const migration::Statement& statement = step_.statements[index];
+  db::Counting* counting = may_write_rows(step_, index) ? db_.counting() : nullptr;
+  const bool is_counted = counting != nullptr && !db_.in_transaction() &&
+                          !migration::begins_with(migration::Dialect::kPostgres, statement.text, {"COPY"});
+  if (counting != nullptr && !is_counted) counting->note_uncounted();
+  auto done = is_counted ? counting->run_counted(statement.sql(), waits) : db_.run(statement.sql(), waits);
   if (done) return {};
   Rejection failed{std::move(done.error()), index, ""};
   if (commits != Commits::kNever && failed.error.kind != db::SqlError::Kind::kLost) {
     const auto after = before ? recovery->transactions_begun() : std::nullopt;
-    // Its own transaction, and that of the query.
-    failed.unfinished = before && after ? *after > *before + 2 : commits == Commits::kLikely;
+    // Its own transaction, that of the query, and that of the counters' first reading.
+    const std::uint64_t expected = is_counted ? 3 : 2;
+    failed.unfinished = before && after ? *after > *before + expected : commits == Commits::kLikely;
+    if (failed.unfinished && is_counted) counting->note_uncounted();
   }
   return std::unexpected(std::move(failed));
 }
@@ -135,6 +154,8 @@ std::expected<void, Rejection> UnitRunner::run_together(std::size_t from, std::s
   if (done && own && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(options_.lock_timeout);
   if (done) done = sender_.submit_statements(own ? from + 1 : from, end, waiter, waits);
   if (done && !own) done = db_.submit({"commit", from}, waits);
+  const bool ends_transaction = !own || bracket_of(step_.statements[end - 1].text) == Bracket::kCloses;
+  if (done && ends_transaction && db_.counting() != nullptr) db_.counting()->note_transaction_end();
   if (done) done = db_.send();
   if (done) return {};
   db_.rollback();

@@ -21,6 +21,7 @@
 #include "db/postgres/transactions.h"
 #include "db/postgres/visibility.h"
 #include "db/quote.h"
+#include "db/shared_sql.h"
 
 namespace syzygy::db {
 namespace {
@@ -34,6 +35,9 @@ constexpr const char* kDatabaseQuery =
     "select datname, oid, pg_catalog.pg_is_in_recovery(), pg_catalog.to_regnamespace('syzygy_dropped') is not null "
     "from pg_catalog.pg_database "
     "where datname = pg_catalog.current_database()";
+constexpr const char* kLanguageQuery =
+    "select 1 from pg_catalog.pg_language where lanname = 'plpgsql' and pg_catalog.has_language_privilege(oid, "
+    "'usage')";
 // Some hosted servers deny this query. The ID in the fence row then identifies the database.
 constexpr const char* kSystemQuery = "select system_identifier from pg_catalog.pg_control_system()";
 
@@ -70,6 +74,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   SplitSupport* split_support() override { return &split_support_; }
   Keeping* keeping() override { return &keeping_; }
 
+  [[nodiscard]] bool is_rehearsal_copy() const override { return is_rehearsal_copy_; }
   [[nodiscard]] ErrorClass classify(std::string_view state) const override { return classify_sqlstate(state); }
   [[nodiscard]] SqlError lock_timeout_error(std::string message) const override {
     return {SqlError::Kind::kLockTimeout, std::move(message), "55P03", 0};  // lock_not_available
@@ -352,11 +357,13 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
  private:
   [[nodiscard]] std::vector<Query> first_queries() const override {
-    return {own_tables(), {kDatabaseQuery}, {kSystemQuery}};
+    return {own_tables(), {kDatabaseQuery}, {kLanguageQuery}, {shared_sql("is a rehearsal copy")}, {kSystemQuery}};
   }
   void on_connected(std::vector<Rows> answers) override {
     found_ = choose_schema(answers[0]);
-    identity_ = identity_from(answers[1], answers.size() > 2 ? &answers[2] : nullptr);
+    identity_ = identity_from(answers[1], answers.size() > 4 ? &answers[4] : nullptr);
+    counting_.on_connected(!answers[2].empty());
+    is_rehearsal_copy_ = answers[3][0][0] == "t";
     visibility_.forget();
     keeping_.on_connected(answers[1][0][3] == "t");
   }
@@ -398,6 +405,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   const std::string configured_schema_;  // options_.schema is the one that choose_schema() chose
   std::optional<Identity> identity_;     // as read on connecting
   Found found_;
+  bool is_rehearsal_copy_ = false;
   std::uint64_t step_key_ = 0;
   std::uint64_t prepare_key_ = 0;
   PostgresBackfilling backfilling_{*this, options_.lock_timeout};

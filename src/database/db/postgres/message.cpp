@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::size_t kSummaryBytesMax = 1'000;
 constexpr std::size_t kSummaryLineBytesMax = 400;
+constexpr std::string_view kSeparator = "\n;\n";  // the previous statement may end in a line comment
 
 bool continues_character(char byte) { return (static_cast<unsigned char>(byte) & 0xC0u) == 0x80u; }
 
@@ -53,7 +54,7 @@ std::string with_literals(const Query& query) {
 std::string as_do_block(std::string_view block) { return "do " + std::string(kOwnMark) + " " + quoted_literal(block); }
 
 void PostgresMessage::add(std::string_view sql, const Origin& origin) {
-  if (!empty()) body_ += "\n;\n";  // the previous statement may end in a line comment
+  if (!empty()) body_ += kSeparator;
   items_.push_back({origin, false, body_.size()});
   body_ += sql;
 }
@@ -62,6 +63,21 @@ void PostgresMessage::add(const Submitted& statement) {
   add(statement.text, {Origin::Part::kMigration, statement.index});
   items_.back().submitted = true;
   if (summary_.size() < kSummaryBytesMax) summary_ += as_comment(statement.text);
+}
+
+void PostgresMessage::add_reading(std::string_view sql) {
+  add(sql, {Origin::Part::kCommit});
+  items_.back().is_reading = true;
+}
+
+void PostgresMessage::prepend(const std::vector<std::string>& statements, const Origin& origin) {
+  if (statements.empty()) return;
+  PostgresMessage front;
+  for (const std::string& statement : statements) front.add(statement, origin);
+  front.body_ += kSeparator;
+  for (Item& item : items_) item.offset += front.body_.size();
+  body_.insert(0, front.body_);
+  items_.insert(items_.begin(), front.items_.begin(), front.items_.end());
 }
 
 PostgresMessage::Place PostgresMessage::place_of(std::size_t position) const {

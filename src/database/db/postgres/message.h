@@ -26,8 +26,9 @@ class PostgresMessage {
  public:
   struct Item {
     Origin origin;
-    bool submitted = false;  // it is the migration's own text
-    std::size_t offset = 0;  // in bytes
+    bool submitted = false;   // it is the migration's own text
+    std::size_t offset = 0;   // in bytes
+    bool is_reading = false;  // it only observes; see counting.h
   };
   struct Place {
     std::size_t item = 0;
@@ -37,6 +38,9 @@ class PostgresMessage {
   // Each call adds exactly one statement.
   void add(std::string_view sql, const Origin& origin);
   void add(const Submitted& statement);
+  void add_reading(std::string_view sql);
+  // Puts the statements before all others. REQUIRES: not empty.
+  void prepend(const std::vector<std::string>& statements, const Origin& origin);
 
   [[nodiscard]] const std::vector<Item>& items() const { return items_; }
   [[nodiscard]] bool empty() const { return items_.empty(); }

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "address/secret_files.h"
+#include "db/change_log.h"
 #include "db/pacing.h"
 
 namespace syzygy::db {
@@ -54,6 +55,20 @@ std::string server_message(const PGresult* result) {
     if (const std::string more = field(result, code); !more.empty()) message += "\n" + (name + more);
   }
   return message;
+}
+
+// Only Syzygy's own errors, and those that point at a name or a word of the statement, are sure to quote no row.
+std::string message_without_rows(const PGresult* result) {
+  const std::string state = field(result, PG_DIAG_SQLSTATE);
+  const bool is_about_text = state.starts_with("42") && !field(result, PG_DIAG_STATEMENT_POSITION).empty();
+  if (state.empty() || state.starts_with("SY") || is_about_text) return server_message(result);
+  std::string message = "SQLSTATE " + state;
+  for (const auto& [code, kind] :
+       {std::pair(PG_DIAG_TABLE_NAME, ", table "), std::pair(PG_DIAG_COLUMN_NAME, ", column "),
+        std::pair(PG_DIAG_CONSTRAINT_NAME, ", constraint ")}) {
+    if (const std::string name = field(result, code); !name.empty()) message += kind + name;
+  }
+  return message + " (the message may quote a row; see the server's log)";
 }
 
 SqlError::Kind kind_of(std::string_view state) {
@@ -283,12 +298,13 @@ SqlError PostgresSession::lost(std::string_view reason) {
 void PostgresSession::take_notice(const PGresult* notice) {
   const std::string state = field(notice, PG_DIAG_SQLSTATE);
   if (current_ == nullptr || state == kStateProgress) return;
+  if (state == kStateReading) return current_->replies.readings.push_back(field(notice, PG_DIAG_MESSAGE_PRIMARY));
   if (field(notice, PG_DIAG_SEVERITY_NONLOCALIZED) == "WARNING") current_->replies.warned = true;
   if (current_->wait == nullptr) return;
   const RunOptions& options = current_->wait->options;
   if (state == kStateWarning) {
     if (options.on_warning) options.on_warning(field(notice, PG_DIAG_MESSAGE_PRIMARY));
-  } else if (options.on_notice) {
+  } else if (options.on_notice && !withholds_messages_) {
     // libpq would quote a line by its number in the whole message.
     const bool placed = !field(notice, PG_DIAG_STATEMENT_POSITION).empty();
     options.on_notice(placed ? server_message(notice) : trimmed(PQresultErrorMessage(notice)));
@@ -305,12 +321,13 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
     return;
   }
   if (exchange.error) return;  // the first one is the cause
-  exchange.error = {kind_of(state), one_line(address::without(server_message(result), secrets_)), state,
-                    line_in(message)};
+  const std::string shown = withholds_messages_ ? message_without_rows(result) : server_message(result);
+  exchange.error = {kind_of(state), one_line(address::without(shown, secrets_)), state, line_in(message)};
   // Its SQLSTATE is that of any missing privilege, and its message is translated.
   exchange.error->rows_filtered = field(result, PG_DIAG_SOURCE_FUNCTION) == "check_enable_rls" ||
                                   field(result, PG_DIAG_CONSTRAINT_NAME) == kRowGuardName;
-  if (state == kStateUnkept) exchange.error->unkept = field(result, PG_DIAG_MESSAGE_DETAIL);
+  if (state == kStateUnkept || state == ChangeLog::kUnarmed)
+    exchange.error->unkept = field(result, PG_DIAG_MESSAGE_DETAIL);
   exchange.replies.primary = one_line(address::without(field(result, PG_DIAG_MESSAGE_PRIMARY), secrets_));
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);
   const std::size_t context = exchange.error->message.rfind("CONTEXT: ");
@@ -350,7 +367,25 @@ void PostgresSession::take_one(PGresult* result, Exchange& exchange) {
   if (replies.on_done) replies.on_done(replies.done);
 }
 
+// In a pipeline, a null result ends only one statement.
+bool PostgresSession::take_from_pipeline(Exchange& exchange) {
+  PGconn* connection = connection_.get();
+  for (bool was_null = false; PQisBusy(connection) == 0;) {
+    const std::unique_ptr<PGresult, void (*)(PGresult*)> result(PQgetResult(connection), PQclear);
+    const bool has_run_dry = std::exchange(was_null, result == nullptr) && result == nullptr;
+    if (has_run_dry || PQresultStatus(result.get()) == PGRES_PIPELINE_SYNC) return true;
+    if (result == nullptr) {
+      PQsetSingleRowMode(connection);
+    } else if (PQresultStatus(result.get()) != PGRES_PIPELINE_ABORTED) {
+      take_one(result.get(), exchange);
+    }
+    if (lost_) return true;
+  }
+  return false;
+}
+
 bool PostgresSession::take(Exchange& exchange) {
+  if (PQpipelineStatus(connection_.get()) != PQ_PIPELINE_OFF) return take_from_pipeline(exchange);
   while (PQisBusy(connection_.get()) == 0) {
     const std::unique_ptr<PGresult, void (*)(PGresult*)> result(PQgetResult(connection_.get()), PQclear);
     if (result == nullptr) return true;
@@ -427,6 +462,21 @@ Sql<void> PostgresSession::run(std::string_view sql, const LongWait& wait) {
   };
   Replies replies{.rows_from = 1};
   return exchange(send, replies, &wait);
+}
+
+Sql<void> PostgresSession::pipeline(const std::vector<std::string>& statements, Replies& replies,
+                                    const LongWait& wait) {
+  PGconn* connection = connection_.get();
+  const auto send_one = [&](const std::string& sql) {
+    return PQsendQueryParams(connection, sql.c_str(), 0, nullptr, nullptr, nullptr, nullptr, 0) == 1;
+  };
+  const auto send = [&] {
+    const bool queued = PQenterPipelineMode(connection) == 1 && std::ranges::all_of(statements, send_one);
+    return queued ? PQpipelineSync(connection) : 0;
+  };
+  Sql<void> done = exchange(send, replies, &wait);
+  if (lost_ || PQexitPipelineMode(connection) == 1) return done;
+  return std::unexpected(lost(PQerrorMessage(connection)));
 }
 
 Sql<void> PostgresSession::prepare(const char* name, const std::string& sql, const std::vector<std::uint32_t>& types,

@@ -28,6 +28,7 @@ namespace syzygy::db {
 inline constexpr std::string_view kStateProgress = "SY000";  // a notice, sent only to flush the server's output
 inline constexpr std::string_view kStateWarning = "SY001";   // a notice for on_warning
 inline constexpr std::string_view kStateUnkept = "SY002";    // an error whose detail is SqlError::unkept
+inline constexpr std::string_view kStateReading = "SY010";   // a notice for Replies::readings
 // The constraint that an error names to set SqlError::rows_filtered.
 inline constexpr std::string_view kRowGuardName = "syzygy_row_guard";
 
@@ -63,6 +64,7 @@ struct Replies {
   bool warned = false;          // the server sent a WARNING
   std::string primary = {};     // of the error: its message without severity, detail or hint
   std::function<void(const pg_result*)> on_result = {};  // sees each result other than an error
+  std::vector<std::string> readings = {};                // see counting.h
 };
 
 // What the server has inferred about a prepared statement. Types and tables are OIDs.
@@ -91,10 +93,16 @@ class PostgresSession {
   Sql<Rows> one(std::string_view sql, const std::vector<std::string>& params);
   // The same for a statement that may take long. Its rows are discarded.
   Sql<void> run(std::string_view sql, const LongWait& wait);
+  // The same for several, up to the first error. Unlike in script(), a procedure among them may commit. The session is
+  // never idle in between, so a pooler cannot replace it.
+  Sql<void> pipeline(const std::vector<std::string>& statements, Replies& replies, const LongWait& wait);
   // Parses and analyses exactly one statement, and does not run it. A type of 0 is inferred.
   Sql<void> prepare(const char* name, const std::string& sql, const std::vector<std::uint32_t>& types,
                     Replies& replies);
   Sql<StatementDescription> describe(const char* name);
+
+  // From now on, discards the server's notices, and those of its error messages that may quote a row.
+  void withhold_messages() { withholds_messages_ = true; }
 
   // Whether the server has closed this idle session. Costs no round trip.
   [[nodiscard]] bool closed();
@@ -116,6 +124,7 @@ class PostgresSession {
   Sql<void> receive(Exchange& exchange);
   // Processes what has arrived. False: the server has not finished.
   bool take(Exchange& exchange);
+  bool take_from_pipeline(Exchange& exchange);
   void take_one(pg_result* result, Exchange& exchange);
   void take_error(const pg_result* result, Exchange& exchange);
   void take_notice(const pg_result* notice);
@@ -128,6 +137,7 @@ class PostgresSession {
   Exchange* current_ = nullptr;
   std::optional<Duration> latency_;
   bool lost_ = false;
+  bool withholds_messages_ = false;
   bool yielded_ = false;  // the running statement was cancelled for the sessions behind it
 };
 

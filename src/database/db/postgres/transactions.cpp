@@ -148,7 +148,15 @@ Result<void> PostgresTransactions::connect() {
   replies.rows.erase(replies.rows.begin() + std::ssize(statements) - 2);
   replies.rows.erase(replies.rows.begin(), replies.rows.begin() + static_cast<std::ptrdiff_t>(own));
   on_connected(std::move(replies.rows));
+  counting_.on_rollback();
+  counting_.forget_baseline();
+  if (withholds_messages_) session_->withhold_messages();
   return {};
+}
+
+void PostgresTransactions::withhold_messages() {
+  withholds_messages_ = true;
+  if (connected()) session_->withhold_messages();
 }
 
 void PostgresTransactions::disconnect() {
@@ -251,6 +259,11 @@ Sql<void> PostgresTransactions::transmit(Replies& replies, std::optional<Duratio
   });
   replies.on_done = nullptr;
   if (connected() && !in_transaction()) watch_key_ = 0;
+  // A cancellation that arrives just after the COMMIT hits a reading.
+  const bool only_reading_failed = !done && connected() && !in_transaction() && replies.done > 0 &&
+                                   replies.done < items.size() && items[replies.done].is_reading;
+  counting_.on_reply(replies.readings, only_reading_failed ? Sql<void>{} : done);
+  if (only_reading_failed) return {};
   if (done && replies.done < items.size()) {
     // A quote or comment has swallowed statements. If the transaction has ended, it is unknown what it committed.
     const auto kind = in_transaction() ? SqlError::Kind::kRefused : SqlError::Kind::kLost;
@@ -277,6 +290,10 @@ Sql<void> PostgresTransactions::defer(std::string_view statement, const Origin& 
   queue_.add(statement, origin);
   if (options != nullptr && !queue_options_) queue_options_ = *options;
   return deferred ? Sql<void>{} : send();
+}
+
+void PostgresTransactions::defer_readings(const std::vector<std::string>& readings) {
+  for (const std::string& statement : readings) queue_.add_reading(statement);
 }
 
 Sql<void> PostgresTransactions::script(const std::string& statements) {
@@ -368,7 +385,9 @@ Sql<void> PostgresTransactions::begin_write(const std::vector<Submitted>& prelud
 }
 
 Sql<void> PostgresTransactions::commit() {
+  defer_readings(counting_.before_commit());
   queue_.add("commit", kOfCommit);
+  defer_readings(counting_.after_commit());
   return send();
 }
 
@@ -418,6 +437,7 @@ Sql<void> PostgresTransactions::flush(const RunOptions& options, const std::opti
 }
 
 void PostgresTransactions::rollback() {
+  counting_.on_rollback();
   queue_ = {};
   queue_options_.reset();
   watch_key_ = 0;
@@ -437,6 +457,7 @@ Sql<void> PostgresTransactions::submit(const Submitted& statement, const RunOpti
   if (statement.announce)
     queue_.add(as_do_block(fmt::format("begin raise info sqlstate '{}'; end", kStateProgress)), origin);
   queue_.add(statement);
+  queue_.prepend(counting_.before_message(session_->in_transaction()), kOfBegin);
   return {};
 }
 
@@ -468,9 +489,25 @@ Sql<void> PostgresTransactions::reset_session() {
 
 Sql<void> PostgresTransactions::run(std::string_view statement, const RunOptions& options) {
   SYZYGY_TRY(send());
+  counting_.forget_baseline();
   return on_session([&] {
     return watched(options, std::nullopt, [&](const LongWait& wait) { return session_->run(statement, wait); });
   });
+}
+
+Sql<void> PostgresTransactions::run_pipeline(std::vector<std::string> work, const std::vector<std::string>& readings,
+                                             const RunOptions& options) {
+  const std::size_t required = work.size();
+  work.insert(work.end(), readings.begin(), readings.end());
+  Replies replies{.rows_from = SIZE_MAX};
+  auto done = on_session([&] {
+    return watched(options, std::nullopt,
+                   [&](const LongWait& wait) { return session_->pipeline(work, replies, wait); });
+  });
+  if (connected() && replies.done >= required) done = {};
+  counting_.on_reply(replies.readings, done);
+  if (!done) rollback();
+  return done;
 }
 
 Sql<void> PostgresTransactions::prepare_outside(Duration lock_timeout) {

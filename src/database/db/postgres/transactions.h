@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "db/driver.h"
+#include "db/postgres/counting.h"
 #include "db/postgres/message.h"
 #include "db/postgres/session.h"
 #include "db/postgres/watch.h"
@@ -53,9 +54,18 @@ class PostgresTransactions : public Driver {
   Sql<void> run(std::string_view statement, const RunOptions& options) final;
   Sql<void> prepare_outside(Duration lock_timeout) final;
 
+  Counting* counting() final { return &counting_; }
+
   // ---- for the rest of the driver
   // Deferred. With `options`, the message that carries it may take long.
   Sql<void> defer(std::string_view statement, const Origin& origin, const RunOptions* options = nullptr);
+  // Deferred. The failure of a reading is ignored if the transaction has ended before it.
+  void defer_readings(const std::vector<std::string>& readings);
+  // As PostgresSession::pipeline(), followed by such readings. REQUIRES: no transaction, before and after `work`.
+  Sql<void> run_pipeline(std::vector<std::string> work, const std::vector<std::string>& readings,
+                         const RunOptions& options);
+  // As in PostgresSession, also for later sessions.
+  void withhold_messages();
   // Several statements at once, after the queue.
   Sql<void> script(const std::string& statements);
   [[nodiscard]] bool pooled() const { return connected() && pooled_; }
@@ -82,6 +92,7 @@ class PostgresTransactions : public Driver {
   std::optional<StepLock> held_;
   std::optional<Backend> lost_backend_;
   std::vector<std::pair<std::string, std::string>> presented_;  // the settings that the DDL guard reads
+  PostgresCounting counting_{*this};
 
  private:
   [[nodiscard]] std::string settings(std::string_view local) const;
@@ -96,6 +107,7 @@ class PostgresTransactions : public Driver {
   auto on_session(Call call) -> decltype(call());
 
   bool pooled_ = false;
+  bool withholds_messages_ = false;
   Backend backend_;
   PostgresMessage queue_;
   std::optional<RunOptions> queue_options_;  // set if the queue may take long

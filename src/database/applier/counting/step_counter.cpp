@@ -1,0 +1,74 @@
+#include "applier/counting/step_counter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "migration/sql/keywords.h"
+
+namespace syzygy::applier {
+namespace {
+
+template <class... Operations>
+bool step_has_action(const migration::PlannedStep& step) {
+  return std::ranges::any_of(step.analyses.distinct(), [](const migration::Analysis& analysis) {
+    return std::ranges::any_of(analysis.actions,
+                               [](const migration::Action& action) { return action.is<Operations...>(); });
+  });
+}
+
+// Whether a DO block has one of the words, also in its dynamic SQL.
+bool block_mentions(const migration::PlannedStep& step, const std::vector<std::string>& words) {
+  return std::ranges::any_of(step.statements, [&](const migration::Statement& statement) {
+    return migration::begins_with(migration::Dialect::kPostgres, statement.text, {"DO"}) &&
+           migration::has_any_name(statement.text, words, 2);
+  });
+}
+
+}  // namespace
+
+void StepCounter::begin(const migration::PlannedStep& step) {
+  if (current_ && current_->step == step.step && !is_one_transaction_) return;
+  current_.emplace();
+  current_->step = step.step;
+  current_->name = step.name;
+  const bool is_tool_step = !step.tool_id.empty();
+  is_one_transaction_ = step.step.atomic && !step.backfill && !is_tool_step;
+  can_roll_back_ = is_tool_step || step_has_action<migration::op::Savepoint, migration::op::Rollback>(step) ||
+                   block_mentions(step, {"exception", "rollback"});
+  if (step_has_action<migration::op::Truncate>(step)) note(Caveat::kTruncated);
+  counting_.start();
+  if (is_tool_step) counting_.note_uncounted();  // the tool has its own sessions
+  began_ = db::Steady::now();
+}
+
+void StepCounter::note(Caveat caveat) {
+  if (current_) current_->caveats.insert(caveat);
+}
+
+void StepCounter::leave_out(const std::string& table) {
+  left_out_ = migration::names_in(migration::Dialect::kPostgres, table);
+}
+
+bool StepCounter::is_left_out(const std::string& table) const {
+  if (left_out_.empty()) return false;
+  const std::vector<std::string> parts = migration::names_in(migration::Dialect::kPostgres, table);
+  return parts.size() >= left_out_.size() && std::equal(left_out_.rbegin(), left_out_.rend(), parts.rbegin());
+}
+
+const StepReport* StepCounter::finish(bool applied) {
+  if (!current_) return nullptr;
+  StepReport& finished = reports_.emplace_back(*std::exchange(current_, std::nullopt));
+  finished.applied = applied;
+  finished.took = db::since(began_);
+  if (!applied && is_one_transaction_) finished.caveats.erase(Caveat::kTruncated);
+  db::Counted counted = counting_.stop();
+  for (const auto& [name, rows] : counted.tables) finished.tables[name].rows = rows;
+  std::erase_if(finished.tables, [&](const auto& table) { return is_left_out(table.first); });
+  if (counted.incomplete) finished.caveats.insert(Caveat::kIncomplete);
+  const bool has_rows = std::ranges::any_of(finished.tables, [](const auto& table) { return table.second.rows.any(); });
+  if (has_rows && counting_.may_have_rolled_back(counted.transactions, can_roll_back_))
+    finished.caveats.insert(Caveat::kRolledBack);
+  return &finished;
+}
+
+}  // namespace syzygy::applier

@@ -1,0 +1,46 @@
+// step_counter.h - makes a StepReport of each step that a Target runs. Nothing here fails a step.
+//
+// Belongs to the Target and its thread. Target::apply_step() begins a report. Its caller finishes it, because after a
+// lost connection only the caller learns whether the step is applied.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "applier/counting/step_report.h"
+#include "db/counting.h"
+#include "db/pacing.h"
+#include "migration/plan/plan.h"
+
+namespace syzygy::applier {
+
+class StepCounter {
+ public:
+  explicit StepCounter(db::Counting& counting) : counting_(counting) {}
+
+  // Continues the report if the same step is being resumed.
+  void begin(const migration::PlannedStep& step);
+  void note(Caveat caveat);
+  // Leaves another tool's history table out of the reports. `table` is as SQL spells it.
+  void leave_out(const std::string& table);
+  // Null if none was begun. The result is valid until the next call. REQUIRES: no transaction.
+  const StepReport* finish(bool applied);
+
+  [[nodiscard]] const std::vector<StepReport>& reports() const { return reports_; }
+
+ private:
+  [[nodiscard]] bool is_left_out(const std::string& table) const;
+
+  db::Counting& counting_;
+  std::vector<std::string> left_out_;  // the parts of its name
+  std::vector<StepReport> reports_;
+  // Of the step that is running:
+  std::optional<StepReport> current_;
+  db::Steady::time_point began_;
+  bool is_one_transaction_ = false;
+  bool can_roll_back_ = false;
+};
+
+}  // namespace syzygy::applier

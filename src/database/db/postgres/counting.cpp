@@ -1,0 +1,177 @@
+#include "db/postgres/counting.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "db/postgres/reading.h"
+#include "db/postgres/transactions.h"
+#include "db/shared_sql.h"
+
+namespace syzygy::db {
+namespace {
+
+using Statements = PostgresCounting::Statements;
+
+constexpr int kFirstVersionWithForcedFlush = 15;
+
+Statements followed_by(Statements first, Statements second) {
+  std::ranges::move(second, std::back_inserter(first));
+  return first;
+}
+
+// PL/pgSQL that sends {"NAME": RESULT}. The server sends an INFO whatever client_min_messages is.
+std::string raise_reading(std::string_view name, const std::string& query) {
+  return fmt::format(R"(raise info sqlstate '{}' using message = '{{"{}":' || ({}) || '}}';)", kStateReading, name,
+                     query);
+}
+
+// The migration may have set a timeout that is shorter than the reading.
+Statements in_own_transaction(Statements statements) {
+  statements.insert(statements.begin(), {"begin isolation level read committed", "set local statement_timeout = 0"});
+  statements.emplace_back("commit");
+  return statements;
+}
+
+const std::string& counters_query() {
+  static const std::string kQuery = expanded_sql("row counters");
+  return kQuery;
+}
+
+RowCounts counters_of(const migration::JsonValue& table) {
+  return {reading::number(reading::element(table, 2)), reading::number(reading::element(table, 3)),
+          reading::number(reading::element(table, 4))};
+}
+
+}  // namespace
+
+void PostgresCounting::start() {
+  is_started_ = true;
+  counted_ = {};
+  lock_log_ = {};
+}
+
+Counted PostgresCounting::stop() {
+  is_started_ = false;
+  counted_.locks = lock_log_.locks();
+  return std::exchange(counted_, {});
+}
+
+bool PostgresCounting::may_have_rolled_back(TransactionRange transactions, bool can_roll_back) {
+  const auto rows =
+      db_.query(shared_sql("may have rolled back"),
+                {std::to_string(transactions.first), std::to_string(transactions.end), can_roll_back ? "t" : "f"});
+  return rows ? rows->front()[0] == "t" : can_roll_back;
+}
+
+// BEGIN adopts the statement's implicit transaction, so that the COMMIT ends it before the reading.
+Sql<void> PostgresCounting::run_counted(std::string_view statement, const RunOptions& options) {
+  forget_baseline();
+  phase_ = Phase::kOpen;
+  Statements work = in_own_transaction(as_reading(raise_reading("before", counters_query())));
+  work.emplace_back(statement);
+  work = followed_by(std::move(work), lock_reading());
+  work.insert(work.end(), {"begin", "commit"});
+  return db_.run_pipeline(std::move(work), closing(false), options);
+}
+
+void PostgresCounting::note_transaction_end() { db_.defer_readings(closing(false)); }
+
+void PostgresCounting::begin_rehearsal() {
+  is_rehearsal_ = true;
+  db_.withhold_messages();
+}
+
+void PostgresCounting::note_locks() { db_.defer_readings(lock_reading()); }
+
+// ---- the readings
+
+Statements PostgresCounting::before_message(bool has_begun) {
+  if (!is_started_) forget_baseline();
+  if (!is_started_ || phase_ != Phase::kIdle) return {};
+  phase_ = Phase::kOpen;
+  if (baseline_) return {};
+  Statements before = followed_by(as_reading(raise_reading("before", counters_query())), lock_reading());
+  return has_begun ? before : in_own_transaction(std::move(before));
+}
+
+Statements PostgresCounting::before_commit() const {
+  if (phase_ != Phase::kOpen || !has_many_tables_) return lock_reading();
+  return followed_by(as_reading("perform (" + shared_sql("note written tables") + ");"), lock_reading());
+}
+
+Statements PostgresCounting::closing(bool only_written) {
+  if (phase_ != Phase::kOpen) return {};
+  phase_ = Phase::kClosing;
+  std::string body = raise_reading("after", counters_query());
+  if (only_written) {
+    body =
+        fmt::format("declare written pg_catalog.oid[] := ({}); begin if written is null then {} else {} end if; end;",
+                    shared_sql("take written tables"), body,
+                    raise_reading("after", counters_query() + " and c.oid = any (written)"));
+  }
+  if (resets_counters()) body = "perform (" + shared_sql("flush counters") + ");" + body;
+  return followed_by(lock_reading(), as_reading(body));
+}
+
+Statements PostgresCounting::lock_reading() const {
+  if (!is_rehearsal_ || !is_started_) return {};
+  return as_reading(raise_reading("locks", with_literals({expanded_sql("blocking locks"), {"true"}})));
+}
+
+Statements PostgresCounting::as_reading(const std::string& body) const {
+  if (!has_plpgsql_) return {};
+  return {as_do_block("begin " + body + " exception when others then null; end")};
+}
+
+// That saves the next transaction its first reading, unless a pooler gives it another session.
+bool PostgresCounting::resets_counters() const {
+  return db_.connected() && !db_.pooled() && db_.server_version() >= kFirstVersionWithForcedFlush;
+}
+
+// ---- their results
+
+void PostgresCounting::on_reply(const std::vector<std::string>& readings, const Sql<void>& result) {
+  for (const std::string& text : readings) {
+    const migration::JsonTree tree = reading::parse(text);
+    if (const auto* locks = tree.root().find("locks")) lock_log_.add(*locks);
+    if (const auto* before = tree.root().find("before")) take_baseline(*before);
+    if (const auto* after = tree.root().find("after")) take_result(*after);
+  }
+  if (result && db_.in_transaction() && phase_ != Phase::kClosing) return;
+  // The transaction is over. Unless take_result() has counted it, it is either rolled back or unknown.
+  const bool may_have_committed = result || (result.error().kind == SqlError::Kind::kLost && phase_ == Phase::kClosing);
+  if (phase_ != Phase::kIdle && may_have_committed) note_uncounted();
+  on_rollback();
+}
+
+void PostgresCounting::on_rollback() {
+  if (std::exchange(phase_, Phase::kIdle) != Phase::kIdle) forget_baseline();
+  lock_log_.release_all();
+}
+
+void PostgresCounting::take_baseline(const migration::JsonValue& counters) {
+  baseline_ = Baseline{.tables = {}, .next_transaction = reading::number(reading::member(counters, "xid"))};
+  for (const migration::JsonValue& table : reading::member(counters, "tables"))
+    baseline_->tables[reading::number(reading::element(table, 0))] = counters_of(table);
+}
+
+void PostgresCounting::take_result(const migration::JsonValue& counters) {
+  has_many_tables_ = reading::member(counters, "large").is_true();
+  if (!baseline_ || !reading::member(counters, "tracked").is_true()) return;
+  for (const migration::JsonValue& table : reading::member(counters, "tables")) {
+    const RowCounts written = counters_of(table).since(baseline_->tables[reading::number(reading::element(table, 0))]);
+    if (written.any()) counted_.tables[std::string(reading::element(table, 1).text())].add(written);
+  }
+  TransactionRange& range = counted_.transactions;
+  if (range.first == 0) range.first = baseline_->next_transaction;
+  range.end = reading::number(reading::member(counters, "xid"));
+  phase_ = Phase::kIdle;
+  forget_baseline();
+  // After COMMIT AND CHAIN, the session is not idle, and keeps its counters.
+  if (resets_counters() && !db_.in_transaction()) baseline_ = Baseline{.tables = {}, .next_transaction = range.end};
+}
+
+}  // namespace syzygy::db
