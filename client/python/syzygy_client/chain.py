@@ -27,6 +27,7 @@ _OUR_OPTIONS = (
     "--wait",
     "--ignore-gate",
     "--deployed",
+    "--rehearse",
 )
 
 

@@ -244,7 +244,17 @@ class Postgres(Database):
         self._session = self.connection.connection
         with self.connection.wrap_database_errors, self.connection.connection.cursor() as cursor:
             cursor.execute(sql, params)
+            while fetch and hasattr(cursor, "pgresult") and cursor.nextset():  # psycopg 2 has only the last statement's rows
+                pass
             return list(cursor.fetchall()) if fetch else []
+
+    def value(self, sql: str) -> Any:
+        """:meth:`raw`, for SQL whose last statement returns one value."""
+        return self.raw(sql, fetch=True)[0][0]
+
+    def is_between_transactions(self) -> bool:
+        """Whether the next statement commits by itself. Asking sends nothing."""
+        return self.transaction_state() == IDLE and bool(self.connection.autocommit)
 
     def transaction_state(self) -> int:
         return ABORTED if self.is_closed() else int(self.connection.connection.info.transaction_status)

@@ -20,6 +20,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.utils import DatabaseError, InterfaceError
 
+from .activity import TablesMissed
 from .coded import coded
 from .compare import Claim
 from .daemon import Message
@@ -28,6 +29,7 @@ from .dropped.problems import NotKept
 from .dropped.step import CopyAgain
 from .fence import Busy, Changed, Name, Prerequisite, Target, Unfinished, words_of
 from .forecast import expected_locks, is_repeatable, uses_transaction
+from .functions import place_in_migration
 from .lock_wait import LockNotGranted, LockWait, StartOver
 from .manifest import MigrationFile
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
@@ -37,6 +39,7 @@ from .step_guard import StepGuard
 
 if TYPE_CHECKING:
     from .dropped.keeper import Keeper
+    from .observed.observer import Observation, Observer
 
 try:
     from syzygy.exceptions import AmbiguousStage
@@ -175,12 +178,13 @@ class Run:
         tell: Callable[[int, str, Progress], None],
         warn: Callable[[str], None],
         keeper: "Keeper",
+        observer: "Observer",
         guards_old_code: bool,
         begin: Optional[Callable[[int], None]] = None,
     ) -> None:
         self._target, self._claim, self._who, self._settings = target, claim, who, settings
         self._tell, self._warn, self._begin = tell, warn, begin
-        self._keeper, self._guards_old_code = keeper, guards_old_code
+        self._keeper, self._observer, self._guards_old_code = keeper, observer, guards_old_code
         # Asking before the first step tells the daemon that it need not hold back instances for steps that have not begun.
         self._asks_at = {index for index, step in enumerate(plan.steps) if index >= first and step.stage != PRE_DEPLOY}
         if self._asks_at:
@@ -240,6 +244,20 @@ class Run:
         index, step = known
         self.at = step.id
         self._tell(index, step.id, Progress())
+        with self._observer.observing(executor, migration, step.direction == DOWN, step.stage, state) as observation:
+            return self._until_committed(executor, migration, state, fake, apply, skip, observation)
+
+    def _until_committed(
+        self,
+        executor: MigrationExecutor,
+        migration: Migration,
+        state: ProjectState,
+        fake: bool,
+        apply: Callable[[ProjectState], ProjectState],
+        skip: Callable[[ProjectState], ProjectState],
+        observation: "Observation",
+    ) -> ProjectState:
+        index, step = self._steps[str(migration)]
         atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
         repeatable = fake or (atomic and is_repeatable(migration))
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
@@ -252,17 +270,19 @@ class Run:
             self._ask_gate(index)
             guard = StepGuard(self._target, step, self._claim, self._prerequisite, self._who, locks, self._warn, resumable)
             try:
+                observation.before_attempt()
                 if locks is not None:
                     locks.before_attempt()
                 if copies is not None and copies.take(guard.before):
                     continue  # the gate may have closed meanwhile
                 with guard.atomic(migration, fake, self._settings.lock_timeout if repeatable else 0) if atomic else guard.outside():
                     with copies.around(migration) if copies else nullcontext(), listening(migration, partial(self._tell, index, step.id)):
-                        state = apply(state)
+                        with observation.attempt():
+                            state = apply(state)
                 break
             except (Busy, Unfinished) as error:
                 self._wait(index, step, error, guard)
-            except (StartOver, CopyAgain):
+            except (StartOver, CopyAgain, TablesMissed):
                 pass
             except LockNotGranted:
                 raise
@@ -356,7 +376,7 @@ class Run:
         """For the other parties: what failed and how, as text and as a coded message."""
         if isinstance(error, NotKept):
             return error.summary, error.coded_message
-        place = _place_in_migration(error)
+        place = place_in_migration(error)
         what = "post_migrate" if self.done == self._count else self.at or "migrate"
         text = f"{what} failed with {type(error).__name__}{place and ' at ' + place}"
         return text + (f": {words_of(error)}" if isinstance(error, DatabaseError) else ""), coded_failure(what, error)
@@ -367,22 +387,10 @@ def coded_failure(step: str, error: BaseException) -> Message:
         return error.coded_message
     cause, state = (words_of(error), state_of(error)) if isinstance(error, DatabaseError) else ("", "")
     return coded(
-        "MIGRATION_RAISED", step=step, exception=type(error).__name__, source=_place_in_migration(error), error=cause, sql_state=state
+        "MIGRATION_RAISED", step=step, exception=type(error).__name__, source=place_in_migration(error), error=cause, sql_state=state
     )
 
 
 def _without_apps(state: ProjectState) -> ProjectState:
     """A copy whose models are rendered only on first use, because rendering is slow."""
     return ProjectState({key: model.clone() for key, model in state.models.items()}, state.real_apps)
-
-
-def _place_in_migration(error: BaseException) -> str:
-    """The innermost line of a migration that it went through, such as shop/migrations/0002_fill.py:14."""
-    place, trace = "", error.__traceback__
-    while trace is not None:
-        name = trace.tb_frame.f_code.co_filename
-        parts = name.replace("\\", "/").split("/")
-        if "migrations" in parts[:-1] and "django" not in parts:
-            place = f"{'/'.join(parts[-3:])}:{trace.tb_lineno}"
-        trace = trace.tb_next
-    return place

@@ -42,3 +42,15 @@ def model_asked_for(call: ast.expr) -> str:
     values = [*call.args[:2], *(keyword.value for keyword in call.keywords if keyword.arg == "model_name")]
     name = values[-1].value if values and isinstance(values[-1], ast.Constant) else None
     return name.rpartition(".")[2] if isinstance(name, str) else ""
+
+
+def place_in_migration(error: BaseException) -> str:
+    """The innermost line of a migration that it went through, such as shop/migrations/0002_fill.py:14."""
+    place, trace = "", error.__traceback__
+    while trace is not None:
+        name = trace.tb_frame.f_code.co_filename
+        parts = name.replace("\\", "/").split("/")
+        if "migrations" in parts[:-1] and "django" not in parts:
+            place = f"{'/'.join(parts[-3:])}:{trace.tb_lineno}"
+        trace = trace.tb_next
+    return place

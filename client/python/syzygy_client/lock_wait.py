@@ -139,7 +139,7 @@ class LockWait:
         locks = table_locks(statements)
         if not self._needs_limit(sql, statements, locks):
             return self._timed(execute)
-        result = self._run_limited(locks, lambda: self._timed(execute))
+        result = self.run_locking(locks, lambda: self._timed(execute))
         self._held.update(locks)
         self._blocking = self._blocking or bool(locks)
         if not self.repeatable:
@@ -167,7 +167,8 @@ class LockWait:
     def _holds(self, lock: TableLock) -> bool:
         return lock in self._held or (not lock.partners and TableLock(lock.table, ACCESS_EXCLUSIVE) in self._held)
 
-    def _run_limited(self, locks: Sequence[TableLock], execute: Callable[[], T]) -> T:
+    def run_locking(self, locks: Sequence[TableLock], execute: Callable[[], T]) -> T:
+        """Runs a statement that takes these locks."""
         visible = bool(locks) and self._may_look
         if visible and self.repeatable:
             self._expected += [lock for lock in locks if lock not in self._expected]

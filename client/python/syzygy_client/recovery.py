@@ -15,6 +15,7 @@ from .daemon import Daemon, Message, Trouble, segment
 from .errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
 from .executor import names_of, step_of, user_and_host
 from .fence import Busy, Claimed, Target
+from .observed.rehearsal import refuse_copy
 from .plan import DOWN, UP, Plan, Step
 from .settings import RoundSettings
 from .stages.planning import step_stages
@@ -54,6 +55,7 @@ class Operator:
         )
         if target is None:
             raise ConfigurationError(f"the database {options['database']} has no fence, so there is nothing to repair")
+        refuse_copy(self._connection, options)
         self._target = target
         target.prepare()
 

@@ -5,7 +5,9 @@ from typing import Any, Callable, TypeVar
 
 from django.db import DatabaseError, transaction
 
+from .activity import TablesMissed, activity_of
 from .databases import SERIALIZATION_FAILURE, is_lock_timeout, state_of
+from .patching import replaced
 
 LIMIT_ROW_WAIT = "SET LOCAL lock_timeout = '100ms'"  # below deadlock_timeout, so that the batch gives way and not the application
 ROW_WAITS_MAX = 1500  # for one batch, which is five minutes with the pauses; then the migration fails
@@ -18,8 +20,10 @@ def commit_batch(connection: Any, attempt: Callable[[], T], on_conflict: Callabl
     waits = 0
     while True:
         try:
-            with transaction.atomic(using=connection.alias):
+            with replaced(activity_of(connection), "is_batch", not connection.in_atomic_block), transaction.atomic(using=connection.alias):
                 return attempt()
+        except TablesMissed:
+            continue
         except DatabaseError as error:
             waits += 1
             if waits > ROW_WAITS_MAX or not (is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE):

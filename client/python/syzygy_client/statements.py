@@ -61,3 +61,9 @@ def handles_errors(sql: str, statements: Sequence[str]) -> bool:
     """A DO block that could swallow a lock timeout, or commit before one."""
     block = any(re.match(r"(?i)DO\b", one) for one in statements)
     return block and bool(re.search(r"(?i)\b(?:OTHERS|lock_not_available|55P03|55000|COMMIT|ROLLBACK|CALL)\b", sql))
+
+
+def precedes_queries(sql: str) -> bool:
+    """SET TRANSACTION, and LOCK above READ COMMITTED, must come before the transaction's first query. The fence sends a RELEASE before them."""
+    parts = statements(sql)
+    return any(map(sets_isolation, parts)) or all(one.split()[0].upper() in ("SET", "LOCK", "RELEASE") for one in parts)

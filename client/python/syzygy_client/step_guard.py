@@ -201,8 +201,7 @@ class StepGuard:
                     cursor.execute(*earlier)
 
     def _commit(self) -> None:
-        with self._connection.wrap_database_errors:
-            self._connection.connection.commit()
+        self._connection._commit()  # commit() refuses inside an atomic block
 
     def _end_transaction(self, how: str, end: Callable[[], T]) -> T:
         if how == "COMMIT" and self._db.transaction_state() != ABORTED:

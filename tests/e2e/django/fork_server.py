@@ -36,6 +36,7 @@ _CLIENT = (
     "dropped.keeper",
     "lint.project",
     "lint.report",
+    "observed.observer",
     "online.executor",
     "recovery",
     "regions",

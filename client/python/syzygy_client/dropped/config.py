@@ -11,6 +11,7 @@ from ..settings import duration_of
 
 KEEP = "SYZYGY_KEEP_DROPPED"
 LIMIT = "SYZYGY_KEEP_DROPPED_LIMIT"
+KEEP_CHANGED = "SYZYGY_KEEP_CHANGED"
 DISCARD = "SYZYGY_DISCARD_DROPPED"
 
 SECONDS_MAX = 30 * 86400.0
@@ -21,6 +22,8 @@ class Config(NamedTuple):
     seconds: float  # 0: no copy is kept
     limit: int  # the bytes of one copy
     discard: Tuple[str, ...]
+    keeps_changes: bool  # also what UPDATE and DELETE destroy
+    requires_changes: bool  # a gap in that stops the migration
 
 
 def load(options: Mapping[str, Any]) -> Config:
@@ -30,10 +33,15 @@ def load(options: Mapping[str, Any]) -> Config:
     lists = [discard] if isinstance(discard, str) else discard
     if not isinstance(lists, (list, tuple, set)) or not all(isinstance(one, str) for one in lists):
         raise ConfigurationError(f'{DISCARD} must be a list of tables and columns, such as ["shop_order.note"], not {discard!r}')
+    changed = _given(KEEP_CHANGED, "off")
+    if changed not in ("try", "require", "off"):
+        raise ConfigurationError(f'{KEEP_CHANGED} must be "try", "require" or "off", not {changed!r}')
     return Config(
         seconds=duration_of(KEEP, _given(KEEP, 0), SECONDS_MAX),
         limit=_bytes_of(LIMIT, _given(LIMIT, "1GB")) if flag is None else _bytes_of("--keep-dropped-limit", flag),
         discard=names_in(lists) + names_in(options.get("discard_dropped") or ()),
+        keeps_changes=changed != "off",
+        requires_changes=changed == "require",
     )
 
 

@@ -48,7 +48,7 @@ def forecast_operations(
     has_sql = runs_code = False
     changes = list(_changes(app, operations, before))
     for operation, old, new in reversed(changes) if backward else changes:
-        if is_loop(operation):  # it changes rows, of which no copy is kept
+        if is_loop(operation):  # it only changes rows
             continue
         if isinstance(operation, migrations.RunPython):
             runs_code |= (operation.reverse_code if backward else operation.code) is not migrations.RunPython.noop

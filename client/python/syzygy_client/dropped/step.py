@@ -13,7 +13,7 @@ from ..databases import ABORTED
 from ..fence import Busy, Changed, FencedOut
 from ..patching import replaced
 from ..plan import DOWN, UP
-from ..statements import sets_isolation, statements
+from ..statements import precedes_queries
 from . import problems
 from .forecast import Forecast, keeps_no_copy
 from .store import CopyPlan, Fence, Store, Taken
@@ -116,7 +116,7 @@ class Copies:
             nonlocal is_inside
             if has_begun or is_inside:
                 return execute(sql, *more)
-            if not _precedes_queries(db.text_of(sql)):
+            if not precedes_queries(db.text_of(sql)):
                 begin()
             is_inside = True  # the fence may send statements of its own first
             try:
@@ -198,9 +198,3 @@ def run_online_step(connection: Any, migration: Any, forecast: Callable[[], Fore
         return attempt(nullcontext())
     copies = current.part(forecast(), not keeps_no_copy(migration))
     return copies.run(lambda: attempt(copies.guarding()))
-
-
-def _precedes_queries(sql: str) -> bool:
-    """SET TRANSACTION, and LOCK above READ COMMITTED, must come before the transaction's first query. The fence sends a RELEASE before them."""
-    parts = statements(sql)
-    return any(map(sets_isolation, parts)) or all(one.split()[0].upper() in ("SET", "LOCK", "RELEASE") for one in parts)

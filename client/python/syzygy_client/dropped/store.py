@@ -1,14 +1,13 @@
 """Runs the shared statements about copies on one Django connection. They bypass its execute wrappers, which are for a migration's statements."""
 
 import json
-import re
 from contextlib import contextmanager, suppress
 from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
 from django.db import DatabaseError, transaction
 
 from ..databases import Postgres, is_lock_timeout, state_of
-from ..sql_files import read_statements
+from ..shared_statements import RESULT, block, do, literal, requesting, statement
 from .config import Config
 from .reader import Loss
 
@@ -18,8 +17,6 @@ Fence = Callable[[], ContextManager[object]]  # opens a transaction in which no 
 UNKEPT, TOO_LARGE = "SY002", "SY003"
 REMOVAL_SECONDS = 0.5  # how long the removal of an unused copy waits for its readers
 
-_FILES = ("copies", "plan_copies", "take_copy", "description")
-_SQL = {name: sql for file in _FILES for name, sql in read_statements(f"shared_sql/{file}.sql").items()}
 # A step's transaction shares this lock, and a removal needs it exclusively. That protects the step's copies where there is no fence.
 _IN_USE = "pg_catalog.hashtextextended('syzygy copies in use ' || {application}, 0)"
 _SETTINGS = "select name, pg_catalog.current_setting(name) from pg_catalog.pg_settings where context in ('user', 'superuser')"
@@ -72,7 +69,7 @@ class Store:
         self.db = Postgres(connection, application)
         self._config, self._patience = config, patience
         self._own = {"application": application}
-        self._in_use = _IN_USE.format(application=_literal(application))
+        self._in_use = _IN_USE.format(application=literal(application))
 
     @contextmanager
     def transaction(self, fence: Optional[Fence] = None, writes: bool = True) -> Iterator[None]:
@@ -83,7 +80,7 @@ class Store:
         with fence() if fence else transaction.atomic(using=db.connection.alias):
             if not fence and not callers:
                 db.raw(f"set transaction isolation level read committed, read {'write' if writes else 'only'}; select {db.idle_limit()}")
-            db.raw(f"set local lock_timeout = {round(self._patience * 1000)}; {_statement('copy settings')}")
+            db.raw(f"set local lock_timeout = {round(self._patience * 1000)}; {statement('copy settings')}")
             yield
         for name, value in db.raw(_SETTINGS, fetch=True) if callers else ():  # a savepoint does not end local settings
             if callers.get(name, value) != value:
@@ -94,11 +91,11 @@ class Store:
         connection = self.db.connection
         if connection.connection is not None and not connection.in_atomic_block and not connection.is_usable():
             connection.close()  # it may have been idle during a long wait for other regions
-        return bool(self._value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"))
+        return bool(self.db.value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"))
 
     def plan(self, losses: Sequence[Loss], found: Sequence[object] = (), runs_code: bool = False) -> CopyPlan:
         request = {"losses": losses, "found": found, "discard": self._config.discard, "is_readable": not runs_code}
-        plan = json.loads(self._value(_statement("plan copies", request)))
+        plan = json.loads(self.db.value(statement("plan copies", request)))
         for copy in plan["copies"]:
             if copy["has_large_values"]:
                 copy["bytes"] = self._call("measure copy", copy)
@@ -113,27 +110,27 @@ class Store:
 
     def remove_unused(self) -> None:
         """A copy that cannot be dropped now, as during a pg_dump, stays until it expires."""
-        if not self._value(f"select pg_try_advisory_xact_lock({self._in_use})"):
+        if not self.db.value(f"select pg_try_advisory_xact_lock({self._in_use})"):
             return
         try:
             with transaction.atomic(using=self.db.connection.alias):
                 self.db.raw(
-                    f"set local lock_timeout = {round(REMOVAL_SECONDS * 1000)}; {_request(self._own)}; "
-                    f"{_do(_statement('remove unused copies'))}; set local lock_timeout = {round(self._patience * 1000)}"
+                    f"set local lock_timeout = {round(REMOVAL_SECONDS * 1000)}; {requesting(self._own)}; "
+                    f"{do(statement('remove unused copies'))}; set local lock_timeout = {round(self._patience * 1000)}"
                 )
         except DatabaseError as error:
             if not is_lock_timeout(error):
                 raise
 
     def remaining(self, taken: Sequence[Taken]) -> List[Taken]:
-        return [one for one in taken if self._value(f"select to_regclass({_literal(one.name)}) is not null")]
+        return [one for one in taken if self.db.value(f"select to_regclass({literal(one.name)}) is not null")]
 
     def restorable(self) -> List[Restorable]:
         """What applied migrations have destroyed, unless it is restored or has moved to another column. Tables come first."""
         about = json.dumps({**self._own, "direction": "up"})
         rows = self.db.raw(
-            f"select oid::bigint, description::text from {_statement('copies')} kept "
-            f"where description @> {_literal(about)} and not {_statement('original is intact')}",
+            f"select oid::bigint, description::text from {statement('copies')} kept "
+            f"where description @> {literal(about)} and not {statement('original is intact')}",
             fetch=True,
         )
         found = (restorable for oid, text in rows for restorable in _restorable_from(oid, json.loads(text)))
@@ -142,16 +139,16 @@ class Store:
     def await_restore(self, restorable: Restorable, waives: bool) -> None:
         """Keeps its copy from expiring until it is restored. `waives`: also records that releases may be deployed without the values."""
         request = {"copy": restorable.copy, "waived": [restorable.name] if waives else []}
-        self.db.raw(f"{_request(request)}; {_do(_statement('await restore'))}")
+        self.db.raw(f"{requesting(request)}; {do(statement('await restore'))}")
 
     def note_take_back(self, copy: int, migration: str) -> None:
         """Records that the migration is applied by a client that refuses to deploy it without its values, which 0.5.0 did not."""
-        block = _NOTE_TAKE_BACK.format(copies=_statement("copies"))
-        self.db.raw(f"{_request({'copy': copy, 'migration': migration})}; {_do(block)}")
+        body = _NOTE_TAKE_BACK.format(copies=statement("copies"))
+        self.db.raw(f"{requesting({'copy': copy, 'migration': migration})}; {do(body)}")
 
     def has_expired(self) -> bool:
-        self.db.raw(_request(self._own))
-        return bool(self._value(f"select exists {_statement('expired copies')}"))
+        self.db.raw(requesting(self._own))
+        return bool(self.db.value(f"select exists {statement('expired copies')}"))
 
     def remove_expired(self) -> List[str]:
         return list(self._call("remove expired copies", self._own))
@@ -161,7 +158,7 @@ class Store:
     def protect(self, taken: Sequence[Taken]) -> bool:
         """Keeps other processes from removing the copies until the transaction ends. Returns whether they are still whole."""
         self.db.raw(f"select pg_catalog.pg_advisory_xact_lock_shared({self._in_use})")
-        return bool(self._value(f"select {_statement('copies are whole', [one.name for one in taken])}"))
+        return bool(self.db.value(f"select {statement('copies are whole', [one.name for one in taken])}"))
 
     @contextmanager
     def protecting_session(self) -> Iterator[None]:
@@ -178,7 +175,7 @@ class Store:
                     self.db.raw(f"select pg_catalog.pg_advisory_unlock_shared({self._in_use})")
 
     def watch(self) -> None:
-        self.db.raw(_statement("watch losses"))
+        self.db.raw(statement("watch losses"))
 
     def check(self, covered: Dict[str, str]) -> List[object]:
         """What has gone since :meth:`watch` and is not covered. If anything has, the transaction is aborted.
@@ -186,7 +183,7 @@ class Store:
         A migration that has ended its transaction has also closed the cursor, and cannot be checked."""
         is_watching = "exists (select from pg_catalog.pg_cursors where name = 'syzygy_before')"
         try:
-            self.db.raw(f"{_request(covered)}; " + _do(f"begin if {is_watching} then {_statement('check losses')}; end if; end"))
+            self.db.raw(f"{requesting(covered)}; " + do(f"begin if {is_watching} then {statement('check losses')}; end if; end"))
         except DatabaseError as error:
             if state_of(error) != UNKEPT:
                 raise
@@ -194,16 +191,12 @@ class Store:
             return list(json.loads(cause.diag.message_detail))
         return []
 
-    def _value(self, sql: str) -> Any:
-        return self.db.raw(sql, fetch=True)[0][0]
-
-    def _call(self, block: str, request: object) -> Any:
-        self.db.raw(f"{_request(request)}; {_do(_statement(block))}")
-        return json.loads(self._value("select current_setting('syzygy.result')"))
+    def _call(self, name: str, request: object) -> Any:
+        return json.loads(self.db.value(f"{block(name, request)}; {RESULT}"))
 
 
 def _restorable_from(oid: int, description: Dict[str, Any]) -> Iterator[Restorable]:
-    if description.get("moves") or description.get("restored"):
+    if description["loss"] == "change" or description.get("moves") or description.get("restored"):
         return
     schema, table, awaited = description["schema"], description["table"], description.get("awaited", {})
     for column in [column["name"] for column in description["columns"] if column["is_lost"]] or [""]:
@@ -219,21 +212,3 @@ def _restorable_from(oid: int, description: Dict[str, Any]) -> Iterator[Restorab
             is_waived=name in awaited.get("waived", ()),
             take_backs=tuple(description.get("take_backs", ())),
         )
-
-
-def _statement(name: str, argument: object = None) -> str:
-    """With the statements that it names, and with `argument` as JSON for $1."""
-    sql = re.sub(r"\{([a-z ]+)\}", lambda found: _statement(found[1]) if found[1] in _SQL else found[0], _SQL[name])
-    return sql if argument is None else sql.replace("$1", _literal(json.dumps(argument, ensure_ascii=False)))
-
-
-def _request(request: object) -> str:
-    return f"select pg_catalog.set_config('syzygy.request', {_literal(json.dumps(request, ensure_ascii=False))}, true)"
-
-
-def _do(block: str) -> str:
-    return f"do {_literal(block)}"
-
-
-def _literal(text: str) -> str:
-    return "E'" + text.replace("\\", "\\\\").replace("'", "''") + "'"

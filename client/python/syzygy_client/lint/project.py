@@ -13,6 +13,7 @@ from django.db.migrations import CreateModel, RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
 from ..backfills import backfill_advice, is_batched, marked_operations
+from ..dropped import config as copy_config
 from ..forecast import uses_transaction
 from ..online.binding import StaleSteps, stale_steps
 from ..online.engine import LOCK_GROUPS
@@ -245,7 +246,9 @@ class Project:
     ) -> None:
         keys = {one.name: key for key, one in files.items()}
         ours = {*OWN, *LOSSES, "no-way-back"} - {"stage-ambiguous", "stale-copy", "copy-loses-writes", "late-unique"}
-        severities = [*NOT_OF_DJANGO, *(f"{rule}={level}" for rule, level in self.levels.items() if rule not in ours)]
+        copies = copy_config.load({})
+        restorable = ["overwritten-data=off"] if copies.keeps_changes and copies.seconds and self.connection.vendor == "postgresql" else []
+        severities = [*NOT_OF_DJANGO, *restorable, *(f"{rule}={level}" for rule, level in self.levels.items() if rule not in ours)]
         names = [files[key].name for key in wanted if written[key].parts]
         if not names:
             return

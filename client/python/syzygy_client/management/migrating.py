@@ -29,6 +29,8 @@ from ..kept import drop_kept, keeping
 from ..kept_removals import restoring_removals
 from ..large_tables import warning_about_large_tables
 from ..manifest import manifest_of
+from ..observed.observer import Observer
+from ..observed.rehearsal import refuse_copy
 from ..online.executor import with_online_steps
 from ..operations import CreateIfMissing
 from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
@@ -70,6 +72,10 @@ def is_pre_deploy(options: Mapping[str, Any]) -> bool:
     return options.get("stage") is Stage.PRE_DEPLOY if STAGED else bool(options.get("pre_deploy"))
 
 
+def pre_deploy_options() -> Dict[str, Any]:
+    return {"stage": Stage.PRE_DEPLOY} if STAGED else {"pre_deploy": True}
+
+
 def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
     """Adds online steps, loops over rows, and the checks for migrations that would lose data or block the application for long."""
     base = with_online_steps(skipping_finished(base), verifies=not (options.get("fake") or options.get("wait")))
@@ -98,6 +104,7 @@ class Migrate:
         elif self.guards_old_code() and not STAGED:
             self.executor = keeping(self.executor, self.warn)
         self.keeper = Keeper(command, options, rounds, is_used=True)
+        self.observer: Observer = options["observer"]
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({user_and_host()})"
@@ -202,6 +209,8 @@ class Migrate:
     def plan(self) -> Optional[Plan]:
         """What the command would apply now, or None if nothing is pending."""
         self.recorded = self.applied()
+        if self.is_round or self.party or self.release or self.guards_old_code():  # every report to the daemon follows a plan
+            refuse_copy(self.connection, self.options)
         try:
             self.django(planning(self.executor), verbosity=0)
         except Planned as planned:

@@ -320,7 +320,7 @@ class Round(Migrate):
         run = Run(
             self.database, elected.plan, first, claim, self.who, self.rounds,
             lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
-            self.keeper, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index),
+            self.keeper, self.observer, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index),
         )  # fmt: skip
         self.database.limit_idle(session.lease)
         own_session = self.database.session()

@@ -13,12 +13,15 @@ from typing import Any, Callable, ContextManager, Iterator, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
+from ..activity import activity_of
 from ..casts import step_corrector
 from ..databases import state_of
 from ..dropped.forecast import forecast_sql
 from ..dropped.step import run_online_step
+from ..patching import replaced
 from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from ..statements import statement_texts
+from .authorship import is_generated
 from .names import with_live_names
 from .position import Position, Reached
 from .step import Kind, Step
@@ -76,13 +79,16 @@ class Runner:
             Kind.VERIFY: self._verify,
         }
         corrected = step_corrector(self._migration, self._connection)
+        activity = activity_of(self._connection)
+        activity.is_resumed |= self._done not in (0, self.file.immediate)
         while self._done < end:
             step = self.file.steps[self._done]
             with self._explaining(replace(step, hint=corrected(step.hint))):
                 sql = corrected(self._named(step.sql))
                 for placeholder, literal in literals.items():
                     sql = literal.join(re.split(rf"(?<!')'{re.escape(placeholder)}'(?!')", sql))
-                run[step.kind](replace(step, sql=sql, index=self._named(step.index)))
+                with replaced(activity, "is_generated", is_generated(step, self.file.steps, self._migration)):
+                    run[step.kind](replace(step, sql=sql, index=self._named(step.index)))
 
     def can_undo(self, first: int) -> bool:
         return all(step.down is not None for step in self.file.steps[first : self._touched])

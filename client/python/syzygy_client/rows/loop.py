@@ -13,6 +13,7 @@ from typing import Any, Callable, List, NamedTuple, Optional, Set, Tuple
 
 from django.db.models import Q, QuerySet
 
+from ..activity import activity_of
 from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from .cursor import Cursor, Place
 from .report import Reporter
@@ -44,6 +45,7 @@ class Loop:
         if last_key is None:
             return
         place = self._cursor.open(Place(self._serialized(last_key)))
+        activity_of(self._connection).is_resumed |= place.passed > 0
         with self._reporter.running(place.passed):
             while window := list(self._remaining(self._keys, place)[:WINDOW_ROWS]):
                 wanted = self._remaining(self._matching, place).filter(pk__lte=window[-1]) if self._where else window

@@ -6,12 +6,12 @@ Without the setting ``SYZYGY`` (or the variable ``SYZYGY_TARGET``) it runs that 
 import os
 import sys
 import time
-from contextlib import nullcontext
-from typing import Any, Dict, Mapping, Optional, Sequence, Set, Union
+from contextlib import nullcontext, redirect_stdout
+from typing import Any, Dict, List, Mapping, Optional, Sequence, Set, Union
 
 from django.conf import settings
 from django.core import mail
-from django.core.management.base import CommandParser
+from django.core.management.base import CommandParser, OutputWrapper
 from django.core.management.commands import migrate as django_migrate
 from django.db import connections
 from django.db.utils import DatabaseError
@@ -25,13 +25,15 @@ from syzygy_client.executor import WAITING, Lost, Run
 from syzygy_client.fence import Changed, Target, Unfinished
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept
-from syzygy_client.management.migrating import CLIENT_VERSION, STAGED, Migrate, is_pre_deploy, voting, watching
+from syzygy_client.management.migrating import CLIENT_VERSION, STAGED, Migrate, is_pre_deploy, pre_deploy_options, voting, watching
 from syzygy_client.management.migrating import VOTE_MAX as VOTE_MAX  # a released name
 from syzygy_client.management.round import Round
+from syzygy_client.observed import rehearsal, report
+from syzygy_client.observed.observer import Observer
 from syzygy_client.operations import CreateIfMissing
 from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
-from syzygy_client.plan import PRE_DEPLOY, UNKNOWN, Plan
+from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
 from syzygy_client.progress import Progress
 from syzygy_client.settings import BARRIER, ROUNDS, RoundSettings, load_rounds
 from syzygy_client.stages import config as stage_config
@@ -46,6 +48,7 @@ else:
     _Base = type("_Base", (PreDeployOption, django_migrate.Command), {})
 
 LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options that apply no migration
+UNCOORDINATED = {"quorum": 1, "release": "", "vote": False, "deployed": False, "hold": None, "ignore_gate": True}
 WAIT_POLL_SECONDS = 1.0
 CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
 
@@ -122,10 +125,52 @@ class Command(_Base):
             metavar="NAME",
             help="Deploy although this taken-back table or TABLE.COLUMN is not restored. It then holds for every region, and the copy stays.",
         )
+        parser.add_argument(
+            "--rehearse",
+            action="store_true",
+            help="Apply both stages to a copy that has the schema syzygy_rehearsal, and report their times, locks and rows. Needs no daemon.",
+        )
+        parser.add_argument(
+            "--output",
+            choices=("text", "json", "markdown"),
+            default="text",
+            help="The format of the report; markdown needs --rehearse. With json or --rehearse, progress goes to standard error [text].",
+        )
         parser.set_defaults(**{name: regions.Default(parser.get_default(name)) for name in ("quorum", "quorum_timeout")})
 
     def handle(self, *args: Any, **options: Any) -> None:
         rounds = configured(os.environ)
+        output, rehearses = options.get("output", "text"), bool(options.get("rehearse"))
+        steps: List[report.StepReport] = []
+        if rehearses:
+            rehearsal.require_copy(connections[options["database"]], options)
+        elif output == "markdown":
+            raise ConfigurationError("--output markdown needs --rehearse; add it, or use --output json")
+        elif output != "json":
+            return self._migrate(args, options, rounds, steps)
+        has_failed = True
+        try:
+            with replaced(self, "stdout", OutputWrapper(self.stderr._out)), redirect_stdout(sys.stderr):
+                (self._rehearse if rehearses else self._migrate)(args, {**options, "stdout": self.stderr._out}, rounds, steps)
+            has_failed = False
+        finally:
+            self.stdout.write(report.formatted(steps, output, rehearses, has_failed))
+
+    def _rehearse(
+        self, args: Sequence[Any], options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]
+    ) -> None:
+        """Runs the commands of the project's pipeline. Without stages, that is one plain migrate."""
+        runs: List[Dict[str, Any]] = [{}]
+        if not is_pre_deploy(options) and (STAGED or stage_config.enabled() or (rounds and rounds.regions)):
+            runs = [pre_deploy_options(), {"rehearsed_stage": POST_DEPLOY, "skip_checks": True}]
+        self.stderr.write("syzygy: warning: Python code, foreign tables and subscriptions can reach real systems from this copy")
+        with rehearsal.confined_to_copies(connections[options["database"]]), rehearsal.withholding_errors(steps):
+            for run in runs:
+                self._migrate(args, {**options, **UNCOORDINATED, **run}, rounds and rehearsal.without_daemon(rounds), steps)
+
+    def _migrate(
+        self, args: Sequence[Any], options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]
+    ) -> None:
         quorum = options.get("quorum") or 1
         if rounds is None and quorum > 1 and not STAGED and hasattr(settings, BARRIER):
             raise ConfigurationError(
@@ -153,11 +198,16 @@ class Command(_Base):
         in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         looks_only = any(options.get(name) for name in LOOKS_ONLY)
-        keeper = self._keeper = Keeper(self, options, rounds, is_used=not (nested or looks_only or in_test or options.get("wait")))
+        applies = not (nested or looks_only or in_test or options.get("wait"))
+        keeper = self._keeper = Keeper(self, options, rounds, is_used=applies)
+        observer = options["observer"] = Observer(self, options, rounds, steps, is_used=applies)
+        if applies and rounds is None and quorum > 1 and hasattr(settings, BARRIER):
+            rehearsal.refuse_copy(connections[options["database"]], options)
         if rounds is None or nested or looks_only or (in_test and not options.get("wait")):
             is_swapped = STAGED and is_pre_deploy(options)  # django-syzygy then installs an executor of its own
             module, name = (staged_migrate, "PreDeployMigrationExecutor") if is_swapped else (django_migrate, "MigrationExecutor")
-            with replaced(module, name, keeper.unfenced(watching(getattr(module, name), self, options), is_pre_deploy(options))):
+            executor = keeper.unfenced(watching(getattr(module, name), self, options), is_pre_deploy(options))
+            with replaced(module, name, observer.unfenced(executor, is_pre_deploy(options))):
                 super().handle(*args, **options)
             if not nested and _has_kept_to_drop(options):
                 keeper.dropping_kept(lambda: drop_kept(connections[options["database"]]))
@@ -170,6 +220,7 @@ class Command(_Base):
         if is_pre_deploy(options):
             keeper.warn_about_pending()
         keeper.remove_expired()
+        observer.finish()
 
     def _migrate_target(self, options: Dict[str, Any], rounds: RoundSettings) -> None:
         if rounds.regions and not options.get("ignore_gate", True):
@@ -279,12 +330,12 @@ class _Alone(Migrate):
                 self.warn(
                     f"these migrations run unfenced: the fence does not support {self.connection.vendor}. Make sure that only one process runs migrate at a time"
                 )
-            return self.django(self.keeper.unfenced(self.executor, self.pre_deploy))
+            return self._apply_unfenced()
         try:
             self.target.prepare()
         except (SyzygyError, DatabaseError) as error:
             self.warn(f"these migrations run unfenced: {error}. Make sure that only one process runs migrate at a time")
-            return self.django(self.keeper.unfenced(self.executor, self.pre_deploy))
+            return self._apply_unfenced()
         with Interrupts(self.cancel) as interrupts:
             try:
                 with self.target.run_lock():
@@ -293,6 +344,9 @@ class _Alone(Migrate):
                 with interrupts.hold():
                     self.connection.close()
                 sys.exit(128 + stopped.signal)
+
+    def _apply_unfenced(self) -> None:
+        self.django(self.observer.unfenced(self.keeper.unfenced(self.executor, self.pre_deploy), self.pre_deploy))
 
     def _apply(self, target: Target) -> None:
         changes, fewest = 0, sys.maxsize
@@ -313,7 +367,19 @@ class _Alone(Migrate):
                     f"migrations with atomic = False run unfenced here: {why_not}. Make sure that only one process runs migrate at a time"
                 )
             guards_old_code = self.pre_deploy or self.guards_old_code()
-            run = Run(target, plan or Plan(), 0, None, self.who, self.rounds, self._progress, self.warn, self.keeper, guards_old_code)
+            run = Run(
+                target,
+                plan or Plan(),
+                0,
+                None,
+                self.who,
+                self.rounds,
+                self._progress,
+                self.warn,
+                self.keeper,
+                self.observer,
+                guards_old_code,
+            )
             try:
                 self.django(run.guarding(self.executor))
                 run.finish()

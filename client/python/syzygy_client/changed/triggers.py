@@ -1,0 +1,75 @@
+"""Adds and removes the keeping triggers, each in a short transaction that waits for its table outside the lock queue."""
+
+import json
+from contextlib import suppress
+from typing import Any, Callable, Dict, List, Optional
+
+from django.db import DatabaseError
+
+from ..databases import Postgres, tightened
+from ..lock_wait import LockWait
+from ..shared_statements import RESULT, block, literal, query
+from ..table_locks import ACCESS_EXCLUSIVE, SHARE_ROW_EXCLUSIVE, TableLock
+
+DROP_PATIENCE_SECONDS = 1.0  # then the trigger is only disabled, which does not wait for readers
+DISABLE_PATIENCE_SECONDS = 10.0  # then it stays until the next run
+
+Table = Dict[str, Any]  # a "table reference"
+
+
+class Triggers:
+    """`db` must be between transactions. Every method raises DatabaseError. Times are in seconds."""
+
+    def __init__(self, db: Postgres, lock_timeout: float, warn: Callable[[str], None]) -> None:
+        self.db, self._lock_timeout, self._warn = db, lock_timeout, warn
+        self._limit = f"select {tightened('lock_timeout', max(round(lock_timeout * 1000), 1))}"
+
+    def open_log(self, request: object) -> str:
+        return str(json.loads(self.db.value(f"{self._limit}; {block('open change log', request)}; {RESULT}"))["log"])
+
+    def close_log(self, log: str, is_finished: bool) -> Dict[str, Any]:
+        close = block("close change log", {"log": log, "finished": is_finished})
+        return dict(
+            json.loads(self.db.value(f"{self._limit}; select pg_catalog.pg_advisory_xact_lock({in_use_key(log)}); {close}; {RESULT}"))
+        )
+
+    def run(self, name: str, request: object) -> None:
+        """Runs a block, which queues for its locks once."""
+        self.db.raw(f"{self._limit}; {block(name, request)}")
+
+    def run_when_free(self, name: str, request: object, table: Table, mode: str, patience: float) -> None:
+        self.run("interrupt autovacuum", table)
+        spelled = ".".join('"' + table[part].replace('"', '""') + '"' for part in ("schema", "name"))
+        wait = LockWait(self.db, self._lock_timeout, patience, (), False, lambda told: self._warn(told.note) if told.note else None)
+        wait.run_locking([TableLock(spelled, mode)], lambda: self.run(name, request))
+
+    def disarm(self, log: str) -> None:
+        """A table that stays locked does not keep the others armed."""
+        errors = []
+        for trigger in keeping_triggers(self.db, log):
+            try:
+                if not self.drop(trigger):
+                    self.run_when_free("disarm table", {**trigger, "drop": False}, trigger, SHARE_ROW_EXCLUSIVE, DISABLE_PATIENCE_SECONDS)
+            except DatabaseError as error:
+                errors.append(error)
+        if errors:
+            raise errors[0]
+
+    def drop(self, trigger: Table) -> bool:
+        """False if that would block the readers of this server or of a standby."""
+        with suppress(DatabaseError):
+            if trigger["may_drop"]:
+                self.run_when_free("disarm table", {**trigger, "drop": True}, trigger, ACCESS_EXCLUSIVE, DROP_PATIENCE_SECONDS)
+                return True
+        return False
+
+
+def in_use_key(name: str) -> str:
+    """Of an advisory lock that a running migration shares. Its application's keeps other runs from removing leftovers, and its log's keeps them
+    from closing that log during a transaction."""
+    return f"pg_catalog.hashtextextended('syzygy change log in use ' || {literal(name)}, 0)"
+
+
+def keeping_triggers(db: Postgres, log: Optional[str]) -> List[Table]:
+    """Without a log, the idle ones."""
+    return list(json.loads(db.value(query("keeping triggers", {"log": log, "replicas": 0}))))

@@ -1,0 +1,26 @@
+"""Tells the writes of a migration's author from those that ``syzygy split`` has added, whose old values are not worth keeping."""
+
+import re
+from typing import Any, Sequence
+
+from django.db.migrations import RunSQL
+
+from ..lint.sql import flat
+from ..statements import with_blocks_opened
+from ..writes import may_write
+from .step import Kind, Step
+
+_ASSIGNMENT = re.compile(r'\bUPDATE \S+ SET ("[^"]+"|\w+) = (\1(?:,| WHERE ))?')
+
+
+def is_generated(step: Step, steps: Sequence[Step], migration: Any) -> bool:
+    """`steps` are all those of the migration."""
+    if not any(isinstance(operation, RunSQL) for _, operation in flat(migration.operations)):
+        return True
+    if step.kind is not Kind.BACKFILL:
+        return not any(map(may_write, with_blocks_opened(step.sql)))
+    assignment = _ASSIGNMENT.search(step.sql)
+    if not assignment:
+        return False
+    column, only_fires_trigger = assignment[1].strip('"'), bool(assignment[2])
+    return only_fires_trigger or any(re.search(rf'ADD COLUMN "?{re.escape(column)}"? ', other.sql) for other in steps)
