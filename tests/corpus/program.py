@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 from dataclasses import dataclass
@@ -13,6 +14,9 @@ from tests.e2e.support.processes import BOUND
 
 HANG_SECONDS = 5 * BOUND
 REFUSED = 65
+KEPT = re.compile(r"kept (\d+) changed rows? of ")
+# A step outside a transaction is the only gap that a project can cause on a server of its own.
+UNEXPECTED_GAP = re.compile(r"(?:cannot|could not) (?:keep the|remove the keeping|read which changed)(?!.*outside a transaction).*")
 
 
 class Fault(Exception):
@@ -40,6 +44,7 @@ class Answer:
 class Program:
     path: Path
     directory: Path
+    rows_kept: int = 0  # by keep_changed, which init turns on
 
     def run(self, *arguments: str, codes: tuple[int, ...] = (0,)) -> Answer:
         """Raises Fault unless it exits with one of `codes`."""
@@ -63,4 +68,7 @@ class Program:
             raise Fault(f"{command} died from {signal.Signals(-answer.code).name}\n{answer.err[-500:]}")
         if answer.code not in codes or "internal error" in answer.err:
             raise Fault(f"{command} exited {answer.code}\n{answer.out[-1500:]}{answer.err[-1500:]}")
+        if gap := UNEXPECTED_GAP.search(answer.err):
+            raise Fault(f"{command} {gap[0]}")
+        self.rows_kept += sum(map(int, KEPT.findall(answer.err)))
         return answer

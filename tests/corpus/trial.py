@@ -16,7 +16,8 @@ from .program import REFUSED, Fault, Program
 from .projects import GitError, Project, read_files
 from .releases import Outcome, Release, Shipment
 
-UNRELEASED_SETTINGS = ("steps_files =", "steps_format =", "keep_dropped =")  # init writes them, and a released program may refuse them
+# init writes them, and a released program may refuse them.
+UNRELEASED_SETTINGS = ("steps_files =", "steps_format =", "keep_dropped =", "keep_changed =")
 SHOWN_STEPS = 10
 SHOWN_FAULTS = 8  # of one release
 
@@ -89,6 +90,8 @@ class Trial:
         if expected:
             self._migrate_whole(releases, expected)
         self._ship(releases, ids)
+        if self.syzygy.rows_kept:
+            self.report.notes.append(f"migrate kept {self.syzygy.rows_kept} changed rows")
         if expected:
             self._compare(expected, releases, "the last release")
 

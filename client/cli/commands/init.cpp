@@ -47,7 +47,8 @@ std::string configuration_text(const migration::DetectedProject& project, const 
          toml_line("steps_files", true) + toml_line("steps_format", 2) +
          (dialect_of(settings) == migration::Dialect::kPostgres
               ? "# Keep a copy of what a migration drops, for syzygy dropped restore.\n" +
-                    toml_line("keep_dropped", "7d")
+                    toml_line("keep_dropped", "7d") + "# Also keep the rows that it overwrites or deletes.\n" +
+                    toml_line("keep_changed", "try")
               : "");
 }
 

@@ -23,6 +23,7 @@
 #include "client/cli/config/help.h"
 #include "client/cli/config/project_root.h"
 #include "migration/sql/parser_version.h"
+#include "workflow/keep_changed.h"
 
 namespace syzygy::cli {
 namespace {
@@ -104,6 +105,8 @@ std::string read_file(const std::string& config, Commands& commands, const std::
   for (const auto& [path, others] : commands.flags) others.keys(keys[path.substr(0, path.find(' '))]);
   if (const std::string wrong = unknown_key(file.table, keys); !wrong.empty()) return sanitize_line(wrong) + "\n";
   if (const std::string wrong = read_tables(file.table, s); !wrong.empty()) return sanitize_line(wrong) + "\n";
+  std::error_code unreadable;
+  s.has_configuration = !config.empty() || std::filesystem::exists(root / "syzygy.toml", unreadable);
   s.tool.root = "." / (config.empty() ? root : std::filesystem::path(config).parent_path());
   const auto from_file = [&](const std::string& key) {
     auto values = configured(file.table, s.command, key);
@@ -207,6 +210,11 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     if (!flags.has("--regions")) flags.list("--regions", s.regions, "")->group("");
     // So does `keep_dropped`, which decides whether a message mentions the copies.
     if (!flags.has("--keep-dropped")) flags.duration("--keep-dropped", s.keep_dropped, "")->group("");
+    // `keep_changed` silences a note of lint, and with its limit overrides what a background backfill was queued with.
+    if (!flags.has("--keep-changed")) {
+      flags.one_of("--keep-changed", s.keep_changed, "", {"try", "require", "off"})->group("");
+      flags.size("--keep-dropped-limit", s.keep_dropped_limit, "")->group("");
+    }
   }
 
   accept_typed_paths(app);
@@ -229,6 +237,9 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     return Ends{2, "syzygy: " + wrong};
   if (const std::string wrong = complete_settings(flags, s, arguments, environment); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
+  if (s.keep_changed == "require" && flags.has("--discard-dropped") && !workflow::keeps_changed_rows(s))
+    return Ends{2,
+                "syzygy: --keep-changed require needs PostgreSQL and --keep-dropped, such as 7d" + help_hint(chosen)};
   return Invocation{std::move(s), std::move(arguments)};
 }
 

@@ -8,6 +8,10 @@ void add_keep_dropped(Flags& flags, Settings& s) {
   flags.duration("--keep-dropped", s.keep_dropped,
                  "Copy what a step drops, truncates or converts, and keep it for this long, e.g. 7d [0: no copies]");
   flags.size("--keep-dropped-limit", s.keep_dropped_limit, "A step whose copy would be larger does not run [1GB]");
+  flags.one_of(
+      "--keep-changed", s.keep_changed,
+      "Also keep the rows that a step overwrites or deletes. If that fails, try warns and require rolls back [off]",
+      {"try", "require", "off"});
   flags.list("--discard-dropped", s.discard_dropped, "Tables or columns of which to keep no copy, e.g. users.fax");
 }
 
@@ -26,10 +30,15 @@ void declare_dropped(CLI::App& app, Commands& commands, Settings& s) {
 
 It needs no daemon, and shows the copies of every application. Without --database, DATABASE_URL is used.)");
 
-  const char* name_help = "A table, a column or a copy, as syzygy dropped lists them: users.fax";
-  auto [restore, restore_flags] = add(*dropped, "restore", "Bring back a table or column with its values");
+  const char* name_help = "A table, a column, a migration or a copy, as syzygy dropped lists them: users.fax";
+  auto [restore, restore_flags] =
+      add(*dropped, "restore", "Bring back a table, a column, or the rows that a migration changed");
   restore->add_option("name", args.name, name_help)->required();
-  restore->add_option("--as", args.as, "Restore under this name instead of the original one");
+  restore->add_option(
+      "--as", args.as,
+      "Restore under this name instead of the original one; for a migration, only list its rows in that table");
+  restore->add_flag("--partial", args.partial,
+                    "For a migration, also restore the other values of a row in which one was written later");
   restore->add_flag("--into-existing", args.into_existing,
                     "Fill a column that exists where it is NULL or has its constant default, or add rows to a table");
   restore->add_flag("--overwrite", args.overwrite,

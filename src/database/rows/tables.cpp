@@ -18,7 +18,8 @@ where relname = $1 and (nspname = $2 or pg_catalog.pg_table_is_visible(c.oid)) o
 constexpr const char* kRelationNamed = R"sql(
 select c.oid, pg_catalog.format('%I.%I', nspname, relname), relname, relkind = 'p',
   relkind not in ('r', 'p', 'm') or relhasrules or
-    exists (select from pg_catalog.pg_trigger where tgrelid = c.oid and not tgisinternal) or
+    exists (select from pg_catalog.pg_trigger where tgrelid = c.oid and not tgisinternal
+              and tgname !~ '^~syzygy_keep_') or
     exists (select from pg_catalog.pg_inherits where c.oid in (inhrelid, inhparent)),
   exists (select from pg_catalog.pg_constraint where confrelid = c.oid and confdeltype in ('c', 'n', 'd')),
   coalesce(pg_catalog.pg_partition_root(c.oid)::pg_catalog.oid::pg_catalog.text,

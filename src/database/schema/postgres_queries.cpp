@@ -18,7 +18,7 @@ const std::string_view kCatalogScope = R"sql(
 with dependents as (select classid, objid from pg_depend
   where deptype = 'e' or (deptype = 'i' and classid in ('pg_proc'::regclass, 'pg_cast'::regclass))),
 schemas as (select * from pg_namespace
-  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target', 'syzygy_dropped')),
+  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target', 'syzygy_dropped', 'syzygy_rehearsal')),
 relations as not materialized (select * from pg_class where relnamespace = any (array(select oid from schemas))
   and oid not in (select objid from dependents where classid = 'pg_class'::regclass)),
 routines as not materialized (select * from pg_proc where pronamespace = any (array(select oid from schemas))
@@ -205,7 +205,7 @@ select 'r' || tgrelid, 'trigger', quote_ident(tgname), concat_ws(' ',
   regexp_replace(pg_get_triggerdef(t.oid, true), '^CREATE (CONSTRAINT )?TRIGGER ([^ "]|"[^"]*")+ ', '\1'),
   case tgenabled when 'D' then 'DISABLED' when 'R' then 'ENABLED REPLICA' when 'A' then 'ENABLED ALWAYS' end)
 from pg_trigger t join relations c on c.oid = tgrelid
-where case when tgparentid = 0 then not tgisinternal
+where tgname !~ '^~syzygy_keep_' and case when tgparentid = 0 then not tgisinternal
       else (select not parent.tgisinternal and parent.tgenabled <> t.tgenabled from pg_trigger parent
             where parent.oid = t.tgparentid) end
 union all

@@ -14,7 +14,7 @@ namespace {
 
 constexpr const char* kHelperCandidates = R"(
 select h.kind, h.name, n.nspname, c.relname, pg_catalog.pg_table_is_visible(c.oid)
-from (select 'trigger', tgname, tgrelid from pg_catalog.pg_trigger
+from (select 'trigger', tgname, tgrelid from pg_catalog.pg_trigger where tgname !~ '^~syzygy_keep_'
       union all select 'column', attname, attrelid from pg_catalog.pg_attribute where not attisdropped
       union all select 'constraint', conname, conrelid from pg_catalog.pg_constraint) h (kind, name, relation)
 join pg_catalog.pg_class c on c.oid = h.relation join pg_catalog.pg_namespace n on n.oid = c.relnamespace

@@ -49,7 +49,8 @@ constexpr std::string_view kRowTriggers =
     "select t.tgname, pg_catalog.format('%I.%I', n.nspname, c.relname), p.prosrc from pg_catalog.pg_class c "
     "join pg_catalog.pg_namespace n on n.oid = c.relnamespace join pg_catalog.pg_trigger t on t.tgrelid = c.oid "
     "join pg_catalog.pg_proc p on p.oid = t.tgfoid join pg_catalog.pg_language l on l.oid = p.prolang "
-    "where c.relname = $1 and l.lanname = 'plpgsql' and t.tgenabled in ('O', 'A') and t.tgtype & 1 = 1 and t.tgtype & "
+    "where c.relname = $1 and t.tgname !~ '^~syzygy_keep_' and l.lanname = 'plpgsql' and t.tgenabled in ('O', 'A') and "
+    "t.tgtype & 1 = 1 and t.tgtype & "
     "case $2::text when 'Insert' then 4 when 'Delete' then 8 when 'Update' then 16 else 28 end <> 0";
 
 constexpr std::string_view kIndexDefinitions =

@@ -145,7 +145,7 @@ migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector
                                          const BranchFiles& files, const CheckOptions& args,
                                          const std::vector<migration::Migration>& repeatables) {
   migration::VerdictOptions options = verdict_options(config);
-  options.orm = migration::orm_of_project(config.dir);
+  options.orm = migration::orm_of_project(config.dir, migrations);
   options.repeatables = repeatables;
   options.program_words = words_of_programs(config, migrations);
   options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
@@ -196,6 +196,7 @@ void judge_branch(const Config& config, const std::vector<migration::Migration>&
   add_problems(verdict, migrations, report.problems);
   report.is_judged = true;
   lint_branch(migrations, pending_of(config, migrations, files), format, options, report);
+  omit_kept_changes(config, migrations, report.lint);
   std::erase_if(report.lint.findings, [&](const migration::Finding& one) {
     return config.keep_dropped.count() > 0 && one.rule == &migration::kDroppedData &&
            one.severity == migration::Severity::kNote;

@@ -120,7 +120,7 @@ SELECT owner.id, t.tgname,
        (SELECT string_agg(a.attname, chr(1)) FROM pg_catalog.pg_attribute a WHERE a.attrelid = t.tgrelid AND a.attnum = ANY (t.tgattr))
 FROM pg_catalog.pg_trigger t,
      LATERAL (SELECT t.tgrelid UNION SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(t.tgrelid)) AS owner (id)
-WHERE NOT t.tgisinternal AND t.tgtype & 16 <> 0)sql";
+WHERE NOT t.tgisinternal AND t.tgname !~ '^~syzygy_keep_' AND t.tgtype & 16 <> 0)sql";
 
 constexpr const char* kChildren = R"sql(
 SELECT i.inhparent, n.nspname, c.relname

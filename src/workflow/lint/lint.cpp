@@ -10,8 +10,10 @@
 #include "migration/rules/rules.h"
 #include "migration/rules/verdict/waivers.h"
 #include "migration/source/files.h"
+#include "migration/source/markers.h"
 #include "migration/source/steps.h"
 #include "workflow/check/git.h"
+#include "workflow/keep_changed.h"
 #include "workflow/lint/exposed_down.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
@@ -133,6 +135,16 @@ Result<void> consult_catalog(const Context& context, const std::string& database
   return {};
 }
 
+void omit_kept_changes(const Config& config, const std::vector<migration::Migration>& migrations,
+                       migration::LintReport& report) {
+  if (!keeps_changed_rows(config)) return;
+  std::erase_if(report.findings, [&](const migration::Finding& finding) {
+    if (finding.rule != &migration::kOverwrittenData || finding.severity != migration::Severity::kNote) return false;
+    const migration::Script& written = migration::original_of(migrations.at(finding.migration)).up;
+    return !migration::forbids_copies(written) && !written.no_transaction;
+  });
+}
+
 std::string adapt_to_format(const std::string& format, const std::vector<migration::Migration>& migrations,
                             const std::vector<bool>& selected, migration::LintReport& report) {
   for (std::size_t i = 0; i < migrations.size(); ++i) {
@@ -176,6 +188,7 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
     if (config.keep_dropped.count() > 0 && finding.rule == &migration::kDroppedData)
       finding.safe = "If the data is needed again, syzygy dropped lists the copy that keep_dropped makes.";
   }
+  omit_kept_changes(config, directory.migrations, report);
   std::string advice_format = adapt_to_format(directory.format, directory.migrations, selected, report);
   return Linted{scope.directory, std::move(directory), std::move(report), std::move(advice_format)};
 }

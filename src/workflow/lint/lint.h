@@ -25,6 +25,10 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
 Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
                              migration::LintOptions& options);
 
+// Removes the note overwritten-data where keep_changed keeps the rows.
+void omit_kept_changes(const Config& config, const std::vector<migration::Migration>& migrations,
+                       migration::LintReport& report);
+
 // Adds the findings that depend on the directory's format, and rewrites advice in the syntax of its tool. Returns the
 // format if it has rewritten any, and otherwise an empty string.
 std::string adapt_to_format(const std::string& format, const std::vector<migration::Migration>& migrations,

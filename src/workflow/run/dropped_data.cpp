@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 
+#include "applier/changes/step_writes.h"
 #include "base/join.h"
 #include "base/name.h"
 #include "dropped/copies.h"
@@ -13,7 +15,9 @@
 #include "migration/source/step_identity.h"
 #include "migration/sql/generated/validation.h"
 #include "workflow/daemon/calls.h"
+#include "workflow/keep_changed.h"
 #include "workflow/run/rollback_advice.h"
+#include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
@@ -75,6 +79,49 @@ std::vector<migration::MovedColumn> moved_before(const std::vector<migration::Mi
   return migration::moved_columns(statements, std::move(reverses));
 }
 
+// Reads the steps of its migration that an earlier run has applied. `previous` is the plan's step before it.
+void read_earlier_steps(const std::vector<migration::Migration>& directory, const migration::Migration& step,
+                        const migration::Migration* previous, applier::AddedColumns& added) {
+  if (step.step <= 1 || (previous != nullptr && previous->steps_file == step.steps_file)) return;
+  const migration::Migration* earlier = &step;
+  while (earlier != directory.data() && (earlier - 1)->steps_file == step.steps_file) --earlier;
+  for (; earlier != &step; ++earlier) {
+    const auto statements = migration::statements_of(migration::Dialect::kPostgres, earlier->up);
+    if (!statements) continue;
+    for (const migration::Statement& statement : *statements)
+      added.read(statement, migration::analyze_statement(migration::Dialect::kPostgres, statement.text));
+  }
+}
+
+void add_change_options(const Config& config, const std::vector<migration::Migration>& directory,
+                        const migration::MigrationPlan& plan, std::map<StepId, applier::KeepOptions>& modes) {
+  const db::ChangeOptions options = change_options(config);
+  if (options.mode == db::KeepChanged::kOff || dialect_of(config) != migration::Dialect::kPostgres) return;
+  const migration::DirectoryOrder order(directory);
+  applier::AddedColumns added;
+  const migration::Migration* previous = nullptr;
+  for (const migration::PlannedStep& planned : plan.steps) {
+    const migration::Migration* const file = order.find(planned.step.id);
+    if (file != nullptr && planned.step.direction == Direction::kUp)
+      read_earlier_steps(directory, *file, previous, added);
+    previous = file;
+    if (applier::KeepOptions& keep = modes[planned.step.id]; keep.mode == applier::KeepMode::kCopy) {
+      keep.changes = options;
+      keep.changes.fresh = added.updated_by(planned);
+    }
+    for (std::size_t i = 0; i < planned.analyses.size(); ++i) added.read(planned.statements[i], planned.analyses[i]);
+  }
+}
+
+std::vector<std::string> arguments_after_revert(const std::vector<dropped::Copy>& copies, const dropped::Copy& copy) {
+  const std::string name = escape_controls(dropped::shortest_name(copies, copy));
+  if (copy.is_change_log()) return {name};
+  const bool is_computed = copy.loss == "replace" || (copy.loss == "convert" && copy.casts.empty());
+  if (!is_computed && (!copy.has_lost_columns() || copy.key)) return {name, "--into-existing"};
+  const dropped::KeptColumn* const column = copy.only_column();
+  return {name, "--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"};
+}
+
 // A down migration brings back a table or column, but not its values. Those of a moved column it has to move back.
 void offer_restores(const Context& context, Migrations& migrations, dropped::CopySession& session) {
   const Config& config = context.config;
@@ -86,24 +133,23 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
     const auto is_its_step = [&](const history::AppliedRow& row) {
       return same_id(row.step.id, StepId{copy.migration});
     };
+    // One restore covers all change logs of a migration.
+    const auto covers_it = [&](const dropped::Copy* other) {
+      return other->is_change_log() && is_of_same_migration(copy, *other);
+    };
+    if (copy.is_change_log() && (copy.changed_tables.empty() || std::ranges::any_of(offered, covers_it))) continue;
     if (copy.application == config.application && !copy.by_revert && copy.state == dropped::Copy::State::kKept &&
         copy.moves.empty() && is_in_revert_range(config, StepId{copy.migration}) &&
         std::ranges::none_of(snapshot->applied, is_its_step))
       offered.push_back(&copy);
   }
   // Tables come first, because a column may refer to their rows.
-  std::ranges::sort(offered, {}, [](const dropped::Copy* one) { return std::pair(one->has_lost_columns(), one); });
+  std::ranges::sort(offered, {}, [](const dropped::Copy* one) {
+    return std::tuple(one->is_change_log(), one->has_lost_columns(), one);
+  });
   for (const dropped::Copy* const one : offered) {
     const dropped::Copy& copy = *one;
-    std::vector<std::string> arguments{escape_controls(dropped::shortest_name(*copies, copy))};
-    const bool is_computed = copy.loss == "replace" || (copy.loss == "convert" && copy.casts.empty());
-    if (!is_computed && (!copy.has_lost_columns() || copy.key)) {
-      arguments.emplace_back("--into-existing");
-    } else {
-      const dropped::KeptColumn* const column = copy.only_column();
-      arguments.insert(arguments.end(),
-                       {"--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"});
-    }
+    const std::vector<std::string> arguments = arguments_after_revert(*copies, copy);
     context.reporter.info(
         "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
         escape_controls(migration::migration_id(StepId{copy.migration}).value) +
@@ -113,6 +159,13 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
 }
 
 }  // namespace
+
+db::ChangeOptions change_options(const Config& config) {
+  db::ChangeOptions options{.time = config.keep_dropped, .bytes_max = config.keep_dropped_limit};
+  if (config.keep_changed == "try") options.mode = db::KeepChanged::kTry;
+  if (config.keep_changed == "require") options.mode = db::KeepChanged::kRequire;
+  return options;
+}
 
 std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
                                                   const std::vector<migration::Migration>& directory,
@@ -130,6 +183,7 @@ std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
     if (wants_no_copy(*file, step.direction)) keep.mode = applier::KeepMode::kErase;
     if (step.direction == Direction::kUp && drops_column(planned)) keep.moved = moved_before(directory, *file);
   }
+  add_change_options(config, directory, plan, modes);
   return modes;
 }
 
@@ -155,7 +209,11 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
     for (const applier::CopyWarning& warning : foresee_copies(config, migrations))
       context.reporter.warn(warning.text + ". " + warning.advice);
   }
+  if (config.keep_changed == "try" && !keeps_changed_rows(config) && ended.steps_done > 0)
+    context.reporter.warn("no changed rows were kept, because keep_changed needs PostgreSQL and keep_dropped");
   if (!migrations.target().had_copies()) return;
+  migrations.target().remove_keeping_triggers(
+      [&](const applier::Progress& progress) { report_progress(context.reporter, "", progress); }, context.quit);
   db::TargetOptions options = target_options(context);
   options.lock_patience = Duration{1};
   auto session = dropped::CopySession::open(config.database, std::move(options));

@@ -10,6 +10,9 @@
 
 namespace syzygy::workflow {
 
+// The setting keep_changed, with the expiry and the limit of dropped data.
+db::ChangeOptions change_options(const Config& config);
+
 // For RunRequest::keep. A first deployment has no data to keep. Pure.
 std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
                                                   const std::vector<migration::Migration>& directory,
@@ -20,7 +23,8 @@ std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
 std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migrations& migrations);
 
 // The last thing that `migrate` does. It warns of copies that deferred steps cannot take, names those that a revert has
-// made useful, and removes the expired ones. `client` is null without a daemon. It never fails the run.
+// made useful, and removes the expired ones and leftover keeping triggers. `client` is null without a daemon. It never
+// fails the run.
 void attend_to_copies(const Context& context, Migrations& migrations, const Ended& ended, Client* client);
 
 }  // namespace syzygy::workflow

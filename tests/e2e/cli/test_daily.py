@@ -33,7 +33,15 @@ class Init(ProjectTest):
                 self.ends(0, project.run("init"))
                 written = tomllib.loads((project.root / "syzygy.toml").read_text())
                 self.assertEqual(
-                    written, {"dir": directory, "format": format_name, "steps_files": True, "steps_format": 2, "keep_dropped": "7d"}
+                    written,
+                    {
+                        "dir": directory,
+                        "format": format_name,
+                        "steps_files": True,
+                        "steps_format": 2,
+                        "keep_dropped": "7d",
+                        "keep_changed": "try",
+                    },
                 )
 
     def test_it_asks_when_it_cannot_tell(self):

@@ -43,7 +43,14 @@ class Start(ProjectTest):
         written = (project.root / "syzygy.toml").read_text()
         self.assertEqual(
             tomllib.loads(written),
-            {"dir": "db/migrations", "format": "dbmate", "steps_files": True, "steps_format": 2, "keep_dropped": "7d"},
+            {
+                "dir": "db/migrations",
+                "format": "dbmate",
+                "steps_files": True,
+                "steps_format": 2,
+                "keep_dropped": "7d",
+                "keep_changed": "try",
+            },
         )
         self.ends(2, project.run("init", "--format", "plain"), "already exists")
         self.assertEqual((project.root / "syzygy.toml").read_text(), written)

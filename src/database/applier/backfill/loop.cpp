@@ -52,9 +52,12 @@ BackfillLoop::Ending BackfillLoop::run() {
                          {"position", std::to_string(record_.done)},
                          {"count", std::to_string(record_.total)}}});
   }
-  Ending ending = loop();
+  EarlyResult refused = changes_.start(record_.settings);
+  Ending ending = refused ? Ending{std::move(*refused)} : loop();
   const auto* end = std::get_if<BackfillEnd>(&ending);
-  if (end != nullptr && *end == BackfillEnd::kComplete) {
+  const bool is_complete = end != nullptr && *end == BackfillEnd::kComplete;
+  changes_.finish(is_complete);
+  if (is_complete) {
     runner_.pin_progress(cursor_.is_current());
   } else {
     release(ending);
@@ -79,7 +82,7 @@ BackfillLoop::Ending BackfillLoop::loop() {
     Rejection refused = rejection_of(std::move(taken.error()), setup_.index, "the history update");
     if (!waiter_->retries(refused, db::since(began))) {
       if (refused.error.kind == db::SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
-      return runner_.result_of(refused, Leftover::kResumes);
+      if (auto ended = changes_.recover(runner_.result_of(refused, Leftover::kResumes))) return std::move(*ended);
     }
   }
 }
@@ -150,9 +153,11 @@ db::Sql<void> BackfillLoop::commit(const Batch* batch) {
     if (done) done = db_.require(cursor_.is_current());
     if (done && setup_.recorded) done = backfills_.write_progress(after);
     if (batch == nullptr) return done;
+    if (done) done = changes_.begin();
     if (done && db_.table_locking() != nullptr) done = db_.table_locking()->limit_lock_wait(waiter_->limit());
     if (done && batch->time_max) done = db_.backfilling().limit_statement_time(*batch->time_max);
-    return done ? cursor_.submit(*batch, setup_.index, waits) : done;
+    if (done) done = cursor_.submit(*batch, setup_.index, waits);
+    return done ? changes_.end() : done;
   };
   const TransactionSpec transaction{.kill_points = {"target_batch_before_commit", "target_batch_after_commit"},
                                     .left = Leftover::kResumes,
@@ -163,6 +168,7 @@ db::Sql<void> BackfillLoop::commit(const Batch* batch) {
   SYZYGY_TRY(runner_.attempt(transaction, waits, body));
   committed_ = db::Steady::now();
   if (batch == nullptr) return {};
+  changes_.committed();
   record_ = std::move(after);
   rate_ = rate;
   measured_ = now;

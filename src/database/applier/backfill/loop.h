@@ -13,6 +13,7 @@
 
 #include "applier/backfill/cursor.h"
 #include "applier/backfill/throttle.h"
+#include "applier/changes/change_keeper.h"
 #include "applier/execution/runner.h"
 
 namespace syzygy::applier {
@@ -62,6 +63,7 @@ class BackfillLoop {
   LoadSignals signals_;
   BatchSize size_;
   RateMeter rate_;
+  ChangeKeeper changes_{runner_, ChangeKeeper::Route::kBatches};
   std::optional<LockWaiter> waiter_;  // of the current batch
   const db::Steady::time_point began_ = db::Steady::now();
   db::Steady::time_point measured_ = began_;  // the end of what rate_ covers

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "applier/backfill/loop.h"
+#include "applier/backfill/rematch.h"
 #include "applier/progress.h"
 #include "base/kill_point.h"
+#include "db/change_log.h"
 
 namespace syzygy::applier {
 namespace {
@@ -122,7 +124,15 @@ Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record,
   run.who = work_.who;
   run.directory = work_.directory;
   const migration::PlannedStep step = step_of(db_.backfilling().dialect(), record);
-  const ApplyOptions options{.allows_filtered_rows = true};  // the record's settings have decided that
+  auto changes = db::change_options_in(db_, record.settings);
+  if (!changes)
+    return std::unexpected(db::to_error(changes.error(), db_, "read the settings of backfill " + work_.id.value));
+  if (work_.changes && changes->mode != db::KeepChanged::kOff) {
+    changes->mode = work_.changes->mode;
+    changes->bytes_max = work_.changes->bytes_max;
+  }
+  const ApplyOptions options{.allows_filtered_rows = true,  // the record's settings have decided that
+                             .keep = {.changes = std::move(*changes)}};
   StepRunner runner(services_, {run, step, options, progress_, stop_});
   const std::string what = batched_text(statement);
   const auto cursor = key_cursor(db_, backfills_, std::move(statement), record, table, options_.backfill.batch_rows);
@@ -134,6 +144,7 @@ Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record,
   const ApplyResult result = complete(runner, record, record.age + db::since(began));
   record.complete = std::holds_alternative<Applied>(result);
   report(progress_, {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record});
+  if (record.complete) report_rematches(runner, record, 0);
   return end_of_work(result);
 }
 

@@ -285,18 +285,16 @@ Duration LockWaiter::report_interval() const {
 }
 
 std::string LockWaiter::time_left() const {
-  if (options_.lock_patience.count() == 0) return "";
-  return "; giving up in " + readable_duration(std::max(Duration{0}, options_.lock_patience - waited_)) +
-         " (--lock-patience)";
+  if (patience_.count() == 0) return "";
+  return "; giving up in " + readable_duration(std::max(Duration{0}, patience_ - waited_)) +
+         (patience_ == options_.lock_patience ? " (--lock-patience)" : "");
 }
 
 std::string LockWaiter::milliseconds_left() const {
-  if (options_.lock_patience.count() == 0) return "";
-  return in_milliseconds(std::max(Duration{0}, options_.lock_patience - waited_));
+  if (patience_.count() == 0) return "";
+  return in_milliseconds(std::max(Duration{0}, patience_ - waited_));
 }
 
-bool LockWaiter::is_exhausted() const {
-  return options_.lock_patience.count() > 0 && waited_ >= options_.lock_patience;
-}
+bool LockWaiter::is_exhausted() const { return patience_.count() > 0 && waited_ >= patience_; }
 
 }  // namespace syzygy::applier

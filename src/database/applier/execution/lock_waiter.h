@@ -25,6 +25,11 @@ class LockWaiter {
   // The session holds nothing that a later transaction needs, so a survey may replace it. Not in a break-glass run.
   void allow_reconnect() { reconnects_ = !session_.in_break_glass(); }
 
+  // Gives up sooner than --lock-patience.
+  void shorten_patience(Duration max) {
+    if (patience_.count() == 0 || max < patience_) patience_ = max;
+  }
+
   // Begins an attempt: waits, with no transaction open, until no session seems to hold a conflicting lock.
   std::expected<void, Rejection> wait_until_free();
   // Takes the locks of that statement ahead of it, or limits its wait for them. Deferred.
@@ -75,6 +80,7 @@ class LockWaiter {
   const StepContext& context_;
   db::Driver& db_ = session_.db();
   const db::TargetOptions& options_ = session_.options();
+  Duration patience_ = options_.lock_patience;
   db::LockRequest request_;
   std::vector<db::FoundLock> found_;  // by the last survey
   std::vector<std::size_t> refused_;  // indexes in request_, the most recently refused first

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "applier/backfill/rematch.h"
 #include "applier/progress.h"
 #include "applier/row_access.h"
+#include "db/change_log.h"
 #include "history/undo_record.h"
 #include "migration/source/steps_file.h"
 
@@ -35,7 +37,10 @@ ApplyResult KeyedBackfillOperation::apply() {
   run_.warn_of_triggers(table->triggers);
 
   record_.background = step_.backfill->background;
-  if (record_.background) record_.incarnation = {};
+  if (record_.background) {
+    record_.incarnation = {};
+    record_.settings = db::with_change_options(std::move(record_.settings), context_.options.keep.changes);
+  }
   const auto mark = [&]() -> db::Sql<void> {
     // Otherwise `abandon` would forget the cursor, and the next run would change the same rows again.
     if (const auto undo = history::undo_entry(context_.run, step_.step)) SYZYGY_TRY(ledger_.write_audit(*undo));
@@ -50,7 +55,9 @@ ApplyResult KeyedBackfillOperation::apply() {
   }
   const std::string what = batched_text(*statement);
   const auto cursor = key_cursor(db_, backfills_, std::move(*statement), record_, *table, options_.backfill.batch_rows);
-  return run_.run(*cursor, what);
+  ApplyResult result = run_.run(*cursor, what);
+  if (record_.complete) report_rematches(runner_, record_, index_);
+  return result;
 }
 
 // Completes record_, unless `table` is an error afterwards. A backfill keeps its first key and settings.

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "applier/changes/change_keeper.h"
 #include "applier/repeat.h"
 #include "applier/steps/keeping_operation.h"
 #include "applier/steps/keyed_backfill.h"
@@ -18,7 +19,7 @@ namespace {
 
 std::unique_ptr<Operation> as_written(StepRunner& runner) {
   if (runner.context().step.step.atomic) return std::make_unique<TransactionalOperation>(runner);
-  return std::make_unique<NonTransactionalOperation>(runner);
+  return naming_gaps(runner, ChangeKeeper::Route::kNoTransaction, std::make_unique<NonTransactionalOperation>(runner));
 }
 
 // Null unless the step consists of settings and one backfill or validation that `split` wrote.
@@ -45,7 +46,8 @@ std::unique_ptr<Operation> generated_operation(StepRunner& runner) {
 std::unique_ptr<Operation> operation_by_kind(StepRunner& runner) {
   const migration::PlannedStep& step = runner.context().step;
   db::Driver& db = runner.session().db();
-  if (!step.tool_id.empty()) return std::make_unique<ToolOperation>(runner);
+  if (!step.tool_id.empty())
+    return naming_gaps(runner, ChangeKeeper::Route::kTool, std::make_unique<ToolOperation>(runner));
   if (step.backfill) return std::make_unique<KeyedBackfillOperation>(runner);
   if (db.split_support() == nullptr) return as_written(runner);
   if (auto generated = step.step.atomic ? nullptr : generated_operation(runner)) return generated;

@@ -21,6 +21,13 @@ bool leaves_flush_to_last_step(const StepContext& context) {
 
 ApplyResult TransactionalOperation::apply() {
   if (auto refused = refuse_transaction_control()) return std::move(*refused);
+  EarlyResult ended = changes_.start();
+  while (!ended) ended = changes_.recover(run_transaction());
+  changes_.finish(std::holds_alternative<Applied>(*ended));
+  return std::move(*ended);
+}
+
+ApplyResult TransactionalOperation::run_transaction() {
   LockWaiter waiter = runner_.lock_waiter(lock_request(step_, 0, step_.statements.size()));
   waiter.allow_reconnect();
   auto started = db::Steady::now();
@@ -31,9 +38,11 @@ ApplyResult TransactionalOperation::apply() {
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = db_.open_step();
     if (done && covered) done = db_.keeping()->watch_losses();
-    if (done) done = StatementSender(runner_).submit_statements(0, step_.statements.size(), waiter, waits);
+    if (done) done = changes_.begin();
+    if (done) done = submit_statements(waiter, waits);
     // Deferred triggers are the file's own work: they run with its role and search_path, which end before the COMMIT.
-    if (done) done = db_.close_step(changes_session(step_));
+    if (done) done = db_.close_step(changes_session(step_) || changes_.is_watching());
+    if (done) done = changes_.end();
     if (done && changes_syntax(step_)) {
       done = db_.reset_session();
       if (done) done = db_.send();
@@ -50,6 +59,17 @@ ApplyResult TransactionalOperation::apply() {
                                       body);
   if (ended) return std::move(*ended);
   return Applied{db::since(started), context_.options.last};
+}
+
+db::Sql<void> TransactionalOperation::submit_statements(LockWaiter& waiter, const db::RunOptions& waits) {
+  StatementSender sender(runner_);
+  std::size_t from = 0;
+  for (std::size_t i = 1; i < step_.analyses.size(); ++i) {
+    if (!changes_.needs_checkpoint(i - 1) && !changes_.needs_checkpoint(i)) continue;
+    SYZYGY_TRY(sender.submit_statements(std::exchange(from, i), i, waiter, waits));
+    SYZYGY_TRY(changes_.checkpoint());
+  }
+  return sender.submit_statements(from, step_.statements.size(), waiter, waits);
 }
 
 EarlyResult TransactionalOperation::refuse_transaction_control() {

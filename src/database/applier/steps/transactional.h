@@ -2,6 +2,7 @@
 // COMMIT reach the server together.
 #pragma once
 
+#include "applier/changes/change_keeper.h"
 #include "applier/steps/operation.h"
 
 namespace syzygy::applier {
@@ -14,11 +15,14 @@ class TransactionalOperation final : public Operation {
 
  private:
   EarlyResult refuse_transaction_control();
+  ApplyResult run_transaction();
+  db::Sql<void> submit_statements(LockWaiter& waiter, const db::RunOptions& waits);
 
   StepRunner& runner_;
   const StepContext& context_ = runner_.context();
   const migration::PlannedStep& step_ = context_.step;
   db::Driver& db_ = runner_.session().db();
+  ChangeKeeper changes_{runner_, ChangeKeeper::Route::kTransaction};
 };
 
 }  // namespace syzygy::applier

@@ -56,7 +56,7 @@ order by i.indisprimary desc, i.indnkeyatts, i.indexrelid, n)";
 constexpr const char* kTriggersQuery = R"(
 select distinct tgname, prosrc, tgname !~ '^[!~]?syzygy_' and tgattr::text = '', tgtype & 3 = 3
 from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
-where not tgisinternal and tgtype & $2::int <> 0 and tgenabled in ('O', 'A') and tgrelid in
+where not tgisinternal and tgname !~ '^~syzygy_keep_' and tgtype & $2::int <> 0 and tgenabled in ('O', 'A') and tgrelid in
   (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass))
 order by 1)";
 

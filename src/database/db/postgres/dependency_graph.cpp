@@ -57,7 +57,8 @@ constexpr const char* kGraphTriggers = R"(select array[t.tableoid, t.oid, 0], c.
   t.tgtype & 4 > 0, t.tgtype & 16 > 0, t.tgtype & 40 > 0, t.tgenabled = 'D' or
   exists (select from pg_catalog.pg_depend d where d.classid = t.tableoid and d.objid = t.oid and d.deptype = 'P')
 from pg_catalog.pg_trigger t join pg_catalog.pg_class c on c.oid = t.tgrelid
-join pg_catalog.pg_proc p on p.oid = t.tgfoid where not t.tgisinternal order by t.tgname)";
+join pg_catalog.pg_proc p on p.oid = t.tgfoid where not t.tgisinternal and t.tgname !~ '^~syzygy_keep_'
+order by t.tgname)";
 
 constexpr const char* kGraphKeys = R"(select k.oid, c.relname, parent.relname, a.attname, referenced.attname,
   k.confdeltype, k.confupdtype

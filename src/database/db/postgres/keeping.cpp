@@ -5,20 +5,13 @@
 #include <utility>
 
 #include "db/postgres/message.h"
+#include "db/postgres/shared_json.h"
 #include "db/shared_sql.h"
 
 namespace syzygy::db {
 namespace {
 
 namespace json = boost::json;
-
-// Names have the database's encoding, which may be SQL_ASCII.
-json::value parsed(const std::string& text) {
-  json::parse_options options;
-  options.allow_invalid_utf8 = true;
-  boost::system::error_code ignored;
-  return json::parse(text, ignored, {}, options);
-}
 
 const char* word_for(Loss::Kind kind) {
   switch (kind) {
@@ -97,10 +90,10 @@ Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, bool
   for (const Loss& loss : losses) listed.push_back(json_of(loss));
   const json::object request{{"losses", std::move(listed)},
                              {"is_readable", !runs_code},
-                             {"found", parsed(unkept.empty() ? "[]" : unkept)},
+                             {"found", parse_shared_json(unkept.empty() ? "[]" : unkept)},
                              {"discard", json::value_from(options_.keep.discard)}};
   const auto rows = SYZYGY_TRY(db_.query(expanded_sql("plan copies"), {json::serialize(request)}));
-  const json::value answer = parsed(rows.front().front());
+  const json::value answer = parse_shared_json(rows.front().front());
   CopyPlan plan{.copies = {},
                 .covered = json::serialize(answer.at("covered")),
                 .undeclared = json::value_to<std::vector<std::string>>(answer.at("undeclared"))};
@@ -110,14 +103,14 @@ Sql<CopyPlan> PostgresKeeping::plan_copies(const std::vector<Loss>& losses, bool
     SYZYGY_TRY(set_request(db_, planned.request));
     SYZYGY_TRY(db_.write({shared_block("measure copy")}));
     const auto measured = SYZYGY_TRY(db_.query(kBlockResultQuery));
-    planned.bytes = json::value_to<std::uint64_t>(parsed(measured.front().front()));
+    planned.bytes = json::value_to<std::uint64_t>(parse_shared_json(measured.front().front()));
   }
   return plan;
 }
 
 Sql<std::optional<TakenCopy>> PostgresKeeping::take_copy(const PlannedCopy& copy, const Step& step,
                                                          const RunOptions& options) {
-  json::object request = parsed(copy.request).as_object();
+  json::object request = parse_shared_json(copy.request).as_object();
   request["application"] = options_.application;
   request["migration"] = step.id.value;
   request["direction"] = step.direction == Direction::kUp ? "up" : "down";
@@ -126,7 +119,7 @@ Sql<std::optional<TakenCopy>> PostgresKeeping::take_copy(const PlannedCopy& copy
   SYZYGY_TRY(set_request(db_, json::serialize(request)));
   SYZYGY_TRY(db_.run(shared_block("take copy"), options));
   const auto rows = SYZYGY_TRY(db_.query(kBlockResultQuery));
-  const json::value taken = parsed(rows.front().front());
+  const json::value taken = parse_shared_json(rows.front().front());
   if (taken.as_object().empty()) return std::nullopt;
   return TakenCopy{json::value_to<std::string>(taken.at("name")), json::value_to<std::uint64_t>(taken.at("rows")),
                    json::value_to<std::string>(taken.at("expires_at"))};

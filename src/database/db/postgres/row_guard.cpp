@@ -13,6 +13,7 @@ namespace {
 
 // `reached` follows views, triggers and functions by name. Its commands are those of pg_policy, with x for a call and ?
 // for dynamic SQL. Every word of a function counts as a name. A policy never filters an INSERT: it rejects the row.
+// The trigger of a rename executes only its column's default.
 //
 // pg_get_expr() is given no table, because it would lock it.
 constexpr std::string_view kPoliciesQuery = R"sql(with recursive reached (name, command) as (
@@ -27,13 +28,13 @@ constexpr std::string_view kPoliciesQuery = R"sql(with recursive reached (name, 
     union all select p.proname, 'x'
     from pg_catalog.pg_class t join pg_catalog.pg_trigger g on g.tgrelid = t.oid and g.tgenabled <> 'D'
       join pg_catalog.pg_proc p on p.oid = g.tgfoid
-    where t.relname = r.name and not g.tgisinternal
+    where t.relname = r.name and not g.tgisinternal and g.tgname !~ '^~syzygy_keep_'
       and g.tgtype & case r.command when 'a' then 4 when 'd' then 8 when 'w' then 16 else 0 end <> 0
     union all select coalesce(word[1], pg_catalog.lower(word[2]))::name, used.command
     from pg_catalog.pg_proc p join pg_catalog.pg_roles o on o.oid = p.proowner
       cross join lateral (select case p.prosrc when '' then pg_catalog.pg_get_functiondef(p.oid) else p.prosrc end) code (body)
       join (values ('r', ''), ('x', ''), ('a', 'insert'), ('w', 'update'), ('d', 'delete'), ('?', 'execute')) used (command, sign)
-        on pg_catalog.strpos(pg_catalog.lower(body), sign) > 0
+        on pg_catalog.strpos(pg_catalog.lower(body), sign) > 0 and (used.command <> '?' or p.proname !~ '^syzygy_')
       cross join pg_catalog.regexp_matches(body, '"([^"]+)"|([[:alnum:]_$]+)', 'g') word
     where p.proname = r.name and r.command = 'x' and p.oid >= 16384 and not (p.prosecdef and (o.rolsuper or o.rolbypassrls))
   ) more where r.command <> '?'),

@@ -40,10 +40,11 @@ const Rule kOverwrittenData{
     .sqlite = true,
     .triggers =
         "UPDATE of a column that the migration does not add, or DELETE ... WHERE, in a table in use, in a migration "
-        "without a down script.",
+        "without a down script. The note is omitted where the setting keep_changed keeps the rows.",
     .why = "The previous values are lost, and reverting the migration cannot restore them.",
-    .safe = R"sql(-- Keep the old values until they are no longer needed. After the deployment, the UPDATE also changes
--- what new code has written. The lock makes reads and writes wait, so that the backup misses nothing.
+    .safe = R"sql(-- On PostgreSQL, the settings keep_dropped and keep_changed keep the old values for you. Otherwise,
+-- copy them yourself. After the deployment, the UPDATE also changes what new code has written.
+-- The lock makes reads and writes wait, so that the backup misses nothing.
 -- syzygy:stage post_deploy
 LOCK TABLE orders IN ACCESS EXCLUSIVE MODE;
 CREATE TABLE orders_state_kept AS SELECT id, state FROM orders WHERE state = 'open';

@@ -1,0 +1,123 @@
+// change_log.h - keeps the rows that a step overwrites or deletes (docs/dropped.md). For drivers with Keeping.
+//
+// The shared SQL (change_log.sql) makes the decisions; this class only passes requests and results. Each call needs a
+// transaction. Threads and errors are as in connection.h.
+#pragma once
+
+#include <array>
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/plan.h"
+#include "db/change_options.h"
+#include "db/connection.h"
+#include "db/options.h"
+#include "migration/sql/object_name.h"
+
+namespace syzygy::db {
+
+struct TableWrite {
+  std::string table;                      // as SQL
+  std::string_view event;                 // "insert", "update" or "delete"
+  std::vector<std::string> columns = {};  // that an update assigns
+
+  friend auto operator<=>(const TableWrite&, const TableWrite&) = default;
+};
+
+struct ChangedTable {
+  std::string oid;
+  migration::ObjectName name;
+};
+
+struct ChangeForecast {
+  std::vector<ChangedTable> tables;
+  bool runs_code = false;  // a trigger, a rule or a function
+};
+
+// Changes that were not kept.
+struct ChangeGap {
+  std::string table;   // empty: any table
+  std::string reason;  // a clause
+};
+
+struct KeptChanges {
+  std::uint64_t rows = 0;
+  std::vector<std::string> tables;
+  std::vector<ChangeGap> gaps;
+  std::string expires;
+};
+
+struct KeepingTrigger {
+  ChangedTable table;
+  std::string name;
+  bool may_drop = false;  // no standby is connected whose queries the applier cannot see
+};
+
+struct OpenChangeLog {
+  std::string name;
+  Step step;  // only its ID and direction
+  bool is_in_use = false;
+};
+
+// How the transactions of a step are checked.
+struct ChangeWatch {
+  enum class Phase : std::uint8_t { kBegin, kCheckpoint, kEnd };
+
+  std::string log;                                // empty: none is open
+  std::map<std::string, SqlError::Kind> excused;  // by OID: the tables that could not be armed
+  bool refuses_gaps = false;
+  bool may_rerun = true;
+  bool is_batch = false;
+};
+
+class ChangeLog {
+ public:
+  // The states with which watch() fails.
+  static constexpr std::string_view kUnarmed = "SY004";  // SqlError::unkept is for tables_in()
+  static constexpr std::string_view kGapRefused = "SY005";
+  static constexpr std::array<std::string_view, 3> kClosed{"42883", "42P01", "3F000"};  // by another process
+
+  ChangeLog(Connection& db, const TargetOptions& options) : db_(db), options_(options) {}
+
+  // Only reads. `code` is searched for more writes.
+  Sql<ChangeForecast> forecast(const std::set<TableWrite>& writes, const std::vector<std::string>& code);
+  static std::vector<ChangedTable> tables_in(const std::string& unkept);
+
+  // Returns the log's name.
+  Sql<std::string> open(const Step& step, const ChangeOptions& keep, bool resumes);
+  // Deferred. The part of arming a table that needs no lock on it.
+  Sql<void> prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh);
+  // Deferred. Blocks no query.
+  Sql<void> interrupt_autovacuum(const ChangedTable& table);
+  // Deferred. Takes SHARE ROW EXCLUSIVE.
+  Sql<void> arm(const std::string& log, const ChangedTable& table);
+  // Deferred.
+  Sql<void> watch(ChangeWatch::Phase phase, const ChangeWatch& watched);
+  // Deferred.
+  Sql<void> record_gaps(const std::string& log, const std::vector<ChangeGap>& gaps);
+
+  // Without a log, the idle ones that disarm() has left.
+  Sql<std::vector<KeepingTrigger>> triggers_of(const std::string& log);
+  // Deferred. Dropping takes ACCESS EXCLUSIVE, and making it idle SHARE ROW EXCLUSIVE.
+  Sql<void> disarm(const KeepingTrigger& trigger, bool drops);
+  // Deferred. Only on the tables that the transaction has locked exclusively.
+  Sql<void> drop_idle_triggers();
+  Sql<KeptChanges> close(const std::string& log, bool is_finished);
+  Sql<std::vector<OpenChangeLog>> open_logs();
+
+ private:
+  Connection& db_;
+  const TargetOptions& options_;
+};
+
+// A background worker may have neither the project's settings nor its files, so the options are stored with the
+// backfill's settings (backfilling.h). Earlier versions ignore them.
+std::string with_change_options(std::string settings, const ChangeOptions& keep);
+Sql<ChangeOptions> change_options_in(Connection& db, const std::string& settings);
+
+}  // namespace syzygy::db
