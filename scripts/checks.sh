@@ -35,6 +35,7 @@ drops         | newest     | generated releases that copy and drop, against a le
 backfill      | both       | backfills against the plain statement (SYZYGY_BACKFILL_CASES, 2000)
 fills         | both       | each kind of fill beside writers that hold row locks, against a ledger (SYZYGY_FILL_ROWS, 20000)
 restore       | both       | syzygy dropped restore after generated releases and killed appliers (SYZYGY_RESTORE_CASES, 1000)
+undo          | both       | each way to overwrite or delete rows, and its restore, among writers and kills (SYZYGY_UNDO_ROUTES)
 drift         | both       | syzygy drift against pg_dump (SYZYGY_DRIFT_CASES, 500)
 rows          | both       | syzygy check --rows against the migration itself (SYZYGY_ROWS_CASES, 3000)
 faults        | both       | every fault at every round trip between the applier and the database
@@ -43,6 +44,7 @@ capture       | both       | syzygy capture against Alembic, Rails, Knex and Typ
 frameworks    | -          | every recipe with running applications of real frameworks, with and without Syzygy (SYZYGY_FRAMEWORKS)
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
+django-undo   | -          | the restore of RunPython and ForEachRow beside writers, after a kill at every point
 mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB
 compare       | -          | the statements about other tools in docs/comparison.md
 fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
@@ -148,6 +150,8 @@ check_upgrade() {
     directories+=("build/released/$commit")
   done
   in_venv -m tests.e2e.upgrade "${directories[@]}" ${sample:+--store postgresql}
+  build_released 7c75d4c
+  SYZYGY_RELEASED_ROLLBACKS=build/released/7c75d4c in_venv -m unittest -v tests.e2e.upgrade.rollbacks
   [ -z "$sample" ] || return 0
   git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
   SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
@@ -197,6 +201,7 @@ check_fleet() {
 check_team() {
   prepare_programs
   in_venv -m tests.e2e.team_year --releases "${SYZYGY_TEAM_RELEASES:-$(size 200 10)}" --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.team_year --flyway --releases "$((${SYZYGY_TEAM_RELEASES:-$(size 200 10)} / 4))" --seed "$SYZYGY_SEED"
 }
 
 check_steps() {
@@ -258,6 +263,11 @@ check_restore() {
   in_venv -m tests.e2e.restore_oracle --cases "${SYZYGY_RESTORE_CASES:-$(size 1000 24)}" --seed "$SYZYGY_SEED" --jobs $((jobs * 2))
 }
 
+check_undo() {
+  prepare_programs
+  SYZYGY_UNDO_ROUTES=${SYZYGY_UNDO_ROUTES:-$(size . 'partition|cascade')} in_venv -m unittest -v tests.e2e.dropped.test_undo{,_oracle}
+}
+
 check_drift() {
   prepare_programs
   SYZYGY_DRIFT_CASES=${SYZYGY_DRIFT_CASES:-$(size 500 40)} in_venv -m unittest -v tests.e2e.schema.test_{drift_oracle,drift,schema_file,down,temporary_server}
@@ -316,6 +326,11 @@ check_django() {
 check_django_apps() {
   prepare_programs
   in_venv -m unittest -v tests.e2e.django_packages.test_upgrades ${sample:+-k test_axes -k test_taggit}
+}
+
+check_django_undo() {
+  prepare_programs
+  SYZYGY_KILL_STRIDE=$(size 1 17) in_venv -m unittest -v tests.e2e.django.test_changed_oracle
 }
 
 check_mysql() {

@@ -13,6 +13,7 @@
 #include "api/cause.h"
 #include "base/name.h"
 #include "base/release_name.h"
+#include "base/repeatable.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/step_state.h"
@@ -187,6 +188,13 @@ std::string why_no_rollback(const round::Compatibility& found) {
   return (found.is_broken() ? " is not safe: " : " may not be safe: ") + round::describe(found, "that release");
 }
 
+bool lacks_applied_text(const round::ReleaseCatalog& catalog, const round::Release& release) {
+  return std::ranges::any_of(catalog.steps, [&](const auto& step) {
+    const auto& [key, entry] = step;
+    return entry.applied && !repeatable_file(key.id).empty() && !catalog.contains(release.steps, key);
+  });
+}
+
 void add_rollback_window(const round::Record& record, const std::vector<ReleaseName>& earlier, ReleaseStatus& status) {
   for (const ReleaseName& release : earlier) {
     const round::Compatibility found = round::compatibility(record, release);
@@ -215,6 +223,11 @@ void add_rollback_window(const round::Record& record, const std::vector<ReleaseN
     status.rollback += (i == 1 ? ". The schema also fits " : " and ") + abbreviated(status.rollback_to[i]);
   }
   status.rollback += ".";
+  const auto is_unchecked = [&](const ReleaseName& name) {
+    return lacks_applied_text(*record.catalog, record.catalog->releases.at(name));
+  };
+  if (std::ranges::any_of(status.rollback_to, is_unchecked))
+    status.rollback += " Edits of R__ files are not checked; can-deploy checks them with --dir and --database.";
 }
 
 // A release without a known set may be another service, or may have the step.

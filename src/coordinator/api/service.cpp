@@ -164,8 +164,8 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
       [query = std::move(query), done = std::move(done)](Result<engine::TargetStatePtr> state) {
         if (!state) return done(std::unexpected(std::move(state.error())));
         const round::Record& record = (*state)->record;
-        if (query.applied) return done(round::compatibility(record, *query.manifest, *query.applied));
-        done(query.manifest ? round::compatibility(record, *query.manifest)
+        if (query.applied) return done(round::compatibility(record, *query.manifest, *query.applied, query.release));
+        done(query.manifest ? round::compatibility(record, *query.manifest, query.release)
                             : round::compatibility(record, query.release));
       });
 }

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <vector>
 
+#include "base/repeatable.h"
 #include "base/step_order.h"
 #include "round/gate.h"
 #include "round/view.h"
@@ -32,7 +33,6 @@ class Comparison {
   Compatibility result() && {
     compare_history();
     if (const Round* running = holder(record_); running != nullptr && !running->plan.opaque) compare_round(*running);
-    if (worst_.kind == Kind::kLacksApplied && !names_.empty()) worst_.name = names_.front();
     return std::move(worst_);
   }
 
@@ -41,11 +41,21 @@ class Comparison {
     if (kind < worst_.kind) worst_ = {kind, step, state};
   }
 
+  void found_lacking(const Step& step, StepState state = StepState::kApplied) {
+    if (Kind::kLacksApplied < worst_.kind) worst_ = {Kind::kLacksApplied, step.id, state, undeclared_name(step)};
+  }
+
+  // Empty if every name is declared compatible with the step.
+  [[nodiscard]] ReleaseName undeclared_name(const Step& step) const {
+    const auto is_broken = [&](const ReleaseName& name) { return breaks(record_, {}, step, {}, name); };
+    const auto broken = std::ranges::find_if(names_, is_broken);
+    return broken == names_.end() ? ReleaseName{} : *broken;
+  }
+
   // A backfill only changes rows, so a release can run without it.
   [[nodiscard]] bool may_lack(const Step& step) const {
     if (step.stage == Stage::kPreDeploy || record_.annex.backfills.contains(tag_of(step))) return true;
-    return !names_.empty() &&
-           std::ranges::none_of(names_, [&](const ReleaseName& name) { return breaks(record_, {}, step, {}, name); });
+    return !names_.empty() && undeclared_name(step).empty();
   }
 
   // The history may spell an ID differently: 0002 for 2. REQUIRES: it is applied.
@@ -67,7 +77,9 @@ class Comparison {
         const bool removed = entry.removed_at != Instant{} && entry.removed_at <= registered_at_ && !newest.empty() &&
                              compare_ids(newest.value, key.id.value) > 0;
         if (entry.stage == Stage::kPreDeploy || removed || catalog_.contains_applied(set_, key.id)) continue;
-        if (!may_lack({key.id, Direction::kUp, entry.stage, key.checksum})) found(Kind::kLacksApplied, key.id);
+        const StepKey declared = repeatable_file(key.id).empty() ? key : key_of_applied_text(key.id);
+        const Step step{declared.id, Direction::kUp, entry.stage, declared.checksum};
+        if (!may_lack(step)) found_lacking(step);
       } else if (!set_.lists(entry.number)) {
         continue;
       } else if (catalog_.is_applied(key.id)) {
@@ -86,10 +98,12 @@ class Comparison {
       const bool up = step.direction == Direction::kUp;
       const bool conflicts = up ? !catalog_.contains(set_, key_of(step)) : catalog_.contains_applied(set_, step.id);
       if (!conflicts || state == StepState::kPending || may_lack(step)) continue;
-      if (state != StepState::kUnknown) {
-        found(up ? Kind::kLacksApplied : Kind::kNeedsPending, step.id, state);
-      } else if (worst_.kind == Kind::kCompatible) {
-        found(Kind::kUnknownHistory, step.id, state);
+      if (state == StepState::kUnknown) {
+        if (worst_.kind == Kind::kCompatible) found(Kind::kUnknownHistory, step.id, state);
+      } else if (up) {
+        found_lacking(step, state);
+      } else {
+        found(Kind::kNeedsPending, step.id, state);
       }
     }
   }
@@ -102,7 +116,8 @@ class Comparison {
   Compatibility worst_;
 };
 
-Compatibility compare_manifest(const Record& record, ReleaseCatalog catalog, const Manifest& manifest) {
+Compatibility compare_manifest(const Record& record, ReleaseCatalog catalog, const Manifest& manifest,
+                               const ReleaseName& asking) {
   const StepSet set = catalog.add(manifest, record.now);
   Instant registered_at = record.now;
   std::vector<ReleaseName> names;
@@ -111,6 +126,7 @@ Compatibility compare_manifest(const Record& record, ReleaseCatalog catalog, con
     registered_at = std::min(registered_at, release.registered_at);
     names.push_back(name);
   }
+  if (std::ranges::count(names, asking) > 0) names = {asking};
   return Comparison(record, catalog, set, registered_at, std::move(names)).result();
 }
 
@@ -123,15 +139,16 @@ Compatibility compatibility(const Record& record, const ReleaseName& release) {
   return Comparison(record, *record.catalog, known->steps, known->registered_at, {release}).result();
 }
 
-Compatibility compatibility(const Record& record, const Manifest& manifest) {
+Compatibility compatibility(const Record& record, const Manifest& manifest, const ReleaseName& release) {
   if (!record.catalog->has_history) return {Kind::kUnknownHistory, {}};
-  return compare_manifest(record, *record.catalog, manifest);
+  return compare_manifest(record, *record.catalog, manifest, release);
 }
 
-Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history) {
+Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history,
+                            const ReleaseName& release) {
   ReleaseCatalog catalog = *record.catalog;
   catalog.set_history(history, record.order, record.now);
-  return compare_manifest(record, std::move(catalog), manifest);
+  return compare_manifest(record, std::move(catalog), manifest, release);
 }
 
 std::string describe(const Compatibility& compatibility, const std::string& subject) {

@@ -28,9 +28,15 @@ struct Compatibility {
 };
 
 Compatibility compatibility(const Record& record, const ReleaseName& release);
-Compatibility compatibility(const Record& record, const Manifest& manifest);
+// If `release` is known to have this manifest, its declarations count. Otherwise, every release that has it needs one.
+Compatibility compatibility(const Record& record, const Manifest& manifest, const ReleaseName& release = {});
 // Against a history that was just read from the database. Without a daemon, pass an empty record.
-Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history);
+Compatibility compatibility(const Record& record, const Manifest& manifest, std::span<const ListedStep> history,
+                            const ReleaseName& release = {});
+
+// How a declaration names a text of a repeatable migration that has run. The key of a pending step has a checksum, so
+// this does not let the text pass the gate a second time.
+inline StepKey key_of_applied_text(const StepId& text) { return {text, ""}; }
 
 // One sentence without a full stop. `subject` is "release v41", for example.
 std::string describe(const Compatibility& compatibility, const std::string& subject);

@@ -7,6 +7,8 @@
 
 #include "base/join.h"
 #include "base/release_name.h"
+#include "base/repeatable.h"
+#include "round/compatibility.h"
 #include "round/pause.h"
 #include "round/reused_names.h"
 #include "round/step_state.h"
@@ -231,6 +233,16 @@ bool use_up(Waiver& waiver, std::span<const Step> applied) {
   return waiver.steps.empty() && !waiver.all_steps;
 }
 
+// A declaration covers the run of a repeatable text that it has let pass, but no later run.
+void carry_over_texts(Waiver& declared, std::span<const Step> applied) {
+  for (const Step& step : applied) {
+    if (repeatable_file(step.id).empty()) continue;
+    const std::string tag = tag_of(key_of_applied_text(step.id));
+    declared.steps.erase(tag);
+    if (declared.steps.contains(tag_of(step))) declared.steps.insert(tag);
+  }
+}
+
 }  // namespace
 
 std::vector<Running> running(const ReleaseGate& gate) {
@@ -397,6 +409,7 @@ void end_waivers(ReleaseGate& gate, std::span<const Step> applied) {
   if (gate.opened && use_up(gate.opened->waiver, applied)) gate.opened.reset();
   if (gate.unreported && use_up(*gate.unreported, applied)) gate.unreported.reset();
   for (auto entry = gate.compatible.begin(); entry != gate.compatible.end();) {
+    carry_over_texts(entry->second, applied);
     entry = use_up(entry->second, applied) ? gate.compatible.erase(entry) : std::next(entry);
   }
 }

@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/repeatable.h"
 #include "base/step_order.h"
+#include "round/compatibility.h"
 #include "round/deployers.h"
 #include "round/gate.h"
 #include "round/rules.h"
@@ -212,6 +214,17 @@ class GateChange {
     }
   }
 
+  // Only the database knows which texts of repeatable migrations were post-deploy, so this covers all that have run.
+  void cover_applied_texts(Waiver& declared, const Release* release) const {
+    const ReleaseCatalog& catalog = *record_.catalog;
+    for (const auto& [key, entry] : catalog.steps) {
+      const bool has_run = entry.applied || entry.changed != 0;  // a client may have stopped listing it
+      if (!has_run || repeatable_file(key.id).empty()) continue;
+      if (release == nullptr || !catalog.contains(release->steps, key))
+        declared.steps.insert(tag_of(key_of_applied_text(key.id)));
+    }
+  }
+
   // Adds to an earlier declaration.
   void set_compatible_with_applied() {
     Waiver& declared = gate_.compatible.try_emplace(set_.compatible, waiver({})).first->second;
@@ -221,6 +234,7 @@ class GateChange {
       const bool ships = release != nullptr && catalog.contains(release->steps, key);
       if (entry.applied && entry.stage != Stage::kPreDeploy && !ships) declared.steps.insert(tag_of(key));
     }
+    cover_applied_texts(declared, release);
     if (declared.steps.empty() && !declared.all_steps) gate_.compatible.erase(set_.compatible);
     note("release " + set_.compatible + " is declared compatible with the applied migrations");
   }
@@ -251,6 +265,7 @@ class GateChange {
         entry.removed_at = release->registered_at;
       }
     }
+    if (shares_history && !declared.all_steps) cover_applied_texts(declared, release);
     record_.catalog.assign(std::move(catalog));
     note("release " + set_.compatible + " is declared compatible with " +
          (declared.all_steps ? "all migrations" : "the migrations known now"));

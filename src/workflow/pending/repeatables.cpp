@@ -88,17 +88,17 @@ Result<void> check_answered_files(const std::vector<migration::Migration>& direc
 
 }  // namespace
 
-Result<void> accept_superseded_texts(const std::vector<migration::Migration>& directory,
-                                     const history::Snapshot& snapshot, applier::Target& target,
-                                     std::vector<migration::AppliedStep>& applied) {
+Result<migration::TextHistory> accept_superseded_texts(const std::vector<migration::Migration>& directory,
+                                                       const history::Snapshot& snapshot, applier::Target& target,
+                                                       std::vector<migration::AppliedStep>& applied) {
   const auto texts = unapplied_texts(directory, snapshot);
-  if (texts.empty()) return {};
-  const auto past = SYZYGY_TRY(read_text_history(target, texts_replaced_by_flyway(texts, snapshot)));
+  if (texts.empty()) return migration::TextHistory{};
+  auto past = SYZYGY_TRY(read_text_history(target, texts_replaced_by_flyway(texts, snapshot)));
   const std::vector<StepId> superseded = migration::superseded_texts(past);
   for (const migration::Migration* one : texts) {
     if (std::ranges::count(superseded, one->id) > 0) applied.push_back({one->id, one->up.content, Stage::kPreDeploy});
   }
-  return {};
+  return past;
 }
 
 Repeatables::Repeatables(const Context& context, applier::Target& target)

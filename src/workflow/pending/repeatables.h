@@ -14,10 +14,11 @@
 
 namespace syzygy::workflow {
 
-// For a command that waits for migrations: adds the directory's superseded texts to `applied`.
-Result<void> accept_superseded_texts(const std::vector<migration::Migration>& directory,
-                                     const history::Snapshot& snapshot, applier::Target& target,
-                                     std::vector<migration::AppliedStep>& applied);
+// For a command that waits for migrations: adds the directory's superseded texts to `applied`. Returns the history of
+// the texts, which is empty if the directory has none that might replace an applied one.
+Result<migration::TextHistory> accept_superseded_texts(const std::vector<migration::Migration>& directory,
+                                                       const history::Snapshot& snapshot, applier::Target& target,
+                                                       std::vector<migration::AppliedStep>& applied);
 
 // The decisions of one `migrate`, from its first plan to its record.
 class Repeatables {

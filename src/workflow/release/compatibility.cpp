@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "base/name.h"
+#include "base/repeatable.h"
+#include "migration/source/order.h"
 #include "round/compatibility.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/suggested_command.h"
@@ -37,17 +39,32 @@ std::string presence_command(const Config& config, std::vector<std::string> argu
   return migration::suggest(migration::suggested::kPresence, command_flags(config), arguments);
 }
 
+std::string advice_for_version(const Config& config) {
+  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+  if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
+  return advice;
+}
+
+std::string advice_for_text(const std::string& file) {
+  return ". Deploy a release that has that text of " + file +
+         " or a later one. If this release's text is pre-deploy and suits the running release too, run it again with "
+         "--repeatable " +
+         file + "=run in its pre-deploy stage";
+}
+
 std::string advice_for_lacking(const Config& config, const v1::Compatibility& answer) {
   if (answer.unfinished()) {
     return ". Deploy a release that contains that migration, or check again after stopping the migrations that have "
            "not started: " +
            presence_command(config, {"gate", "--pause"});
   }
-  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
-  if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
+  const std::string file = escape_controls(std::string(repeatable_file(StepId{answer.step()})));
+  std::string advice = file.empty() ? advice_for_version(config) : advice_for_text(file);
   if (answer.release().empty()) return advice;
-  return advice + ". If it does not break this release, declare that: " +
-         presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
+  advice += file.empty()
+                ? ". If it does not break this release, declare that: "
+                : ". If the applied text does not break this release, declare that to a daemon newer than 0.5.0: ";
+  return advice + presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
 }
 
 std::string compatibility_advice(const Config& config, const v1::Compatibility& answer) {
@@ -69,7 +86,38 @@ std::string compatibility_advice(const Config& config, const v1::Compatibility& 
   }
 }
 
+// An instance's report recreates a lost target, without its declarations. It has no history until the next `migrate`.
+bool has_lost_declarations(const Context& context, Client& client, const std::string& release) {
+  v1::CheckReleaseRequest request;
+  request.set_target(context.config.target);
+  request.set_release(release);
+  const auto answer = client.check_release(request, context.within(kDeclarationsWithin));
+  return answer && answer->compatibility().kind() == v1::Compatibility::KIND_UNKNOWN_HISTORY &&
+         answer->compatibility().step().empty();
+}
+
 }  // namespace
+
+bool may_predate(const std::vector<migration::Migration>& directory,
+                 const std::vector<migration::AppliedStep>& applied) {
+  const migration::DirectoryOrder order(directory);
+  return std::ranges::any_of(applied, [&](const migration::AppliedStep& step) {
+    const bool may_break =
+        step.stage.value_or(Stage::kPreDeploy) != Stage::kPreDeploy || !repeatable_file(step.id).empty();
+    return may_break && order.find(step.id) == nullptr;
+  });
+}
+
+history::ExcusedSteps lacked_steps(const v1::Manifest& manifest, const v1::AppliedSteps& applied) {
+  round::ReleaseCatalog catalog;
+  const round::StepSet shipped = catalog.add({listed_steps_of(manifest.steps()), StepId{manifest.floor()}}, Instant{});
+  history::ExcusedSteps lacked;
+  for (const v1::ListedStep& step : applied.steps()) {
+    if (step.stage() != v1::STAGE_PRE_DEPLOY && !catalog.contains(shipped, {StepId{step.id()}, ""}))
+      lacked[step.id()] = step.checksum();
+  }
+  return lacked;
+}
 
 v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::AppliedSteps& applied,
                                    const std::string& release) {
@@ -82,8 +130,19 @@ v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::Appli
   return answer;
 }
 
-v1::Compatibility compatibility_at_daemon(const Context& context, Client& client, const v1::Manifest& manifest,
-                                          const v1::AppliedSteps& applied, const std::string& release, BootTime until) {
+v1::Compatibility compatibility_as_recorded(const v1::Manifest& manifest, const ComparedHistory& compared,
+                                            const std::string& release) {
+  v1::AppliedSteps applied = compared.applied;
+  for (v1::ListedStep& step : *applied.mutable_steps()) {
+    const auto excused = compared.excused.find(step.id());
+    if (excused != compared.excused.end() && excused->second == step.checksum()) step.set_stage(v1::STAGE_PRE_DEPLOY);
+  }
+  return compatibility_of(manifest, applied, release);
+}
+
+std::optional<v1::Compatibility> compatibility_at_daemon(const Context& context, Client& client,
+                                                         const v1::Manifest& manifest, const v1::AppliedSteps& applied,
+                                                         const std::string& release, BootTime until) {
   v1::CheckReleaseRequest request;
   request.set_target(context.config.target);
   request.set_release(release);
@@ -91,17 +150,34 @@ v1::Compatibility compatibility_at_daemon(const Context& context, Client& client
   *request.mutable_applied() = applied;
   const Bound bound{std::min(until, plus(BootClock::now(), kDeclarationsWithin)), &context.stop};
   const auto answer = client.check_release(request, bound);
-  return answer && answer->used_applied() ? answer->compatibility() : compatibility_of(manifest, applied, release);
+  if (!answer || !answer->used_applied()) return std::nullopt;
+  return answer->compatibility();
+}
+
+v1::Compatibility compatibility_to_start(const Context& context, Client* client, const v1::Manifest& manifest,
+                                         const ComparedHistory& compared, const std::string& release, BootTime until) {
+  if (client != nullptr) {
+    const auto answer = compatibility_at_daemon(context, *client, manifest, compared.applied, release, until);
+    const bool is_forgotten =
+        answer && compared.excused.contains(answer->step()) && has_lost_declarations(context, *client, release);
+    if (answer && !is_forgotten) return *answer;
+  }
+  v1::Compatibility recorded = compatibility_as_recorded(manifest, compared, release);
+  if (!compared.excused.empty() && recorded.kind() == v1::Compatibility::KIND_COMPATIBLE) {
+    context.reporter.info("the daemon cannot confirm that release " + escape_controls(release) +
+                          " is declared compatible; relying on the record of its deployment");
+  }
+  return recorded;
 }
 
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
-                                             const v1::AppliedSteps& applied, const std::string& release,
+                                             const ComparedHistory& compared, const std::string& release,
                                              const Connect& connect) {
-  v1::Compatibility own = compatibility_of(manifest, applied, release);
+  v1::Compatibility own = compatibility_of(manifest, compared.applied, release);
   if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.config.target.empty()) return own;
   const auto client = connect();
   if (!client) context.reporter.info(client.error().error.message);
-  return client ? compatibility_at_daemon(context, **client, manifest, applied, release) : own;
+  return compatibility_to_start(context, client ? client->get() : nullptr, manifest, compared, release);
 }
 
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer) {

@@ -2,14 +2,37 @@
 
 #include <fmt/format.h>
 
+#include <set>
+
+#include "base/join.h"
 #include "base/name.h"
+#include "base/repeatable.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/release/compatibility.h"
+#include "workflow/release/recent_ids.h"
 #include "workflow/release/release_reader.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
+
+// The daemon knows neither the order nor the stages of the texts.
+constexpr const char* kTextsUnchecked =
+    ". Not checked: whether a post-deploy edit of an R__ file breaks it. To check that, pass --dir and --database";
+
+bool is_safe(const DeployAnswer& answer) { return answer.compatibility.kind() == v1::Compatibility::KIND_COMPATIBLE; }
+
+// Nothing tells a release that predates a repeatable migration from one that has deleted it.
+std::string absent_files_text(const ReleaseReader& reader) {
+  std::set<std::string_view> absent;
+  for (const migration::AppliedStep& step : reader.applied()) {
+    if (step.stage == Stage::kPostDeploy && !repeatable_file(step.id).empty()) absent.insert(repeatable_file(step.id));
+  }
+  for (const migration::Migration& file : reader.directory()) absent.erase(repeatable_file(file.id));
+  if (absent.empty()) return "";
+  return ". Not checked: the post-deploy text of " + escape_controls(join_text(absent, ", ")) +
+         ", because this release has no such file";
+}
 
 DeployAnswer unknown_answer(v1::Compatibility::Kind kind, std::string why) {
   DeployAnswer answer{{}, std::move(why)};
@@ -48,12 +71,16 @@ Attempt<DeployAnswer> compare_at_daemon(const Context& context, ReleaseReader& r
   const auto client = SYZYGY_TRY(connect());
   const auto seen = get_target(*client, context.config.target, context.call_bound());
   if (!seen) return refused_by_daemon(context.config, seen.error());
-  const auto found = reader.compare_with(seen->target());
+  const auto target = with_complete_ids(seen->target(), reader.directory(), *client, context.call_bound());
+  if (!target) return refused_by_daemon(context.config, target.error());
+  const auto found = reader.compare_with(*target);
   if (!found) return unplanned(found.error());
   if (!found->manifest) return too_long_to_compare();
   v1::CheckReleaseRequest request;
   *request.mutable_manifest() = *found->manifest;
-  return ask_about_release(context, *client, std::move(request));
+  auto answer = SYZYGY_TRY(ask_about_release(context, *client, std::move(request)));
+  if (is_safe(answer) && lists_repeatable_text(*target)) answer.message += kTextsUnchecked;
+  return answer;
 }
 
 }  // namespace
@@ -62,7 +89,12 @@ Attempt<DeployAnswer> can_deploy_release(const Context& context, const Connect& 
   const auto client = SYZYGY_TRY(connect());
   v1::CheckReleaseRequest request;
   request.set_release(context.config.release);
-  return ask_about_release(context, *client, std::move(request));
+  auto answer = SYZYGY_TRY(ask_about_release(context, *client, std::move(request)));
+  if (!is_safe(answer)) return answer;
+  const auto seen = get_target(*client, context.config.target, context.call_bound());
+  if (!seen || lists_repeatable_text(seen->target()))
+    answer.message += std::string(kTextsUnchecked) + " instead of --release";
+  return answer;
 }
 
 Attempt<DeployAnswer> can_deploy_directory(const Context& context, const Connect& connect) {
@@ -72,11 +104,15 @@ Attempt<DeployAnswer> can_deploy_directory(const Context& context, const Connect
   if (context.config.database.empty()) return compare_at_daemon(context, reader, connect);
   const auto found = reader.read_database();
   if (!found) return unplanned(found.error());
-  if (!found->manifest || !found->applied) return too_long_to_compare();
-  // A directory need not belong to SYZYGY_RELEASE, so it has no name.
-  const v1::Compatibility answer = compatibility_with_history(context, *found->manifest, *found->applied, "", connect);
-  if (found->plan_error && answer.kind() == v1::Compatibility::KIND_COMPATIBLE) return unplanned(*found->plan_error);
-  return DeployAnswer{answer, compatibility_text(context.config, answer)};
+  if (!found->manifest || !found->compared) return too_long_to_compare();
+  // A directory need not belong to SYZYGY_RELEASE, so it has neither that name nor its excused migrations.
+  const v1::Compatibility verdict =
+      compatibility_with_history(context, *found->manifest, {found->compared->applied}, "", connect);
+  DeployAnswer answer{verdict, compatibility_text(context.config, verdict)};
+  if (!is_safe(answer)) return answer;
+  if (found->plan_error) return unplanned(*found->plan_error);
+  answer.message += absent_files_text(reader);
+  return answer;
 }
 
 }  // namespace syzygy::workflow

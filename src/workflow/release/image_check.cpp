@@ -2,7 +2,6 @@
 
 #include "base/name.h"
 #include "workflow/release/compatibility.h"
-#include "workflow/release/manifest.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -48,13 +47,13 @@ Attempt<void> skip_image_check(const WaitOptions& args, const std::string& why) 
 }
 
 Attempt<void> check_image(const Context& context, const WaitOptions& args, const v1::Manifest& manifest,
-                          const std::optional<std::vector<migration::AppliedStep>>& history, const Connect& connect) {
+                          const HistoryReader* reader, const Connect& connect) {
   const std::string& release = context.config.release;
-  if (history) {
+  if (reader != nullptr && reader->history()) {
     if (!release.empty()) record_image(context, manifest, connect);
-    const auto applied = applied_list_of(*history);
-    if (!applied) return skip_image_check(args, "the history has too many migrations, or an ID that is too long");
-    return report_image(context, args, compatibility_with_history(context, manifest, *applied, release, connect));
+    const auto& compared = reader->history_to_compare();
+    if (!compared) return skip_image_check(args, "the history has too many migrations, or an ID that is too long");
+    return report_image(context, args, compatibility_with_history(context, manifest, *compared, release, connect));
   }
   const auto daemon = SYZYGY_TRY(connect());
   auto answer = ask_about_image(context, *daemon, manifest, !release.empty());

@@ -2,18 +2,17 @@
 // migrations as the set of --release.
 #pragma once
 
-#include <optional>
-#include <vector>
+#include <string>
 
-#include "migration/plan/plan.h"
 #include "workflow/daemon/calls.h"
 #include "workflow/failure.h"
+#include "workflow/release/release_reader.h"
 
 namespace syzygy::workflow {
 
-// `history`, if the database was read, decides instead of the daemon.
+// If `reader` is not null and has read the database, its history decides instead of the daemon.
 Attempt<void> check_image(const Context& context, const WaitOptions& args, const v1::Manifest& manifest,
-                          const std::optional<std::vector<migration::AppliedStep>>& history, const Connect& connect);
+                          const HistoryReader* reader, const Connect& connect);
 
 // For a check that cannot be made. It fails only if --fail-on-incompatible needs the check.
 Attempt<void> skip_image_check(const WaitOptions& args, const std::string& why);

@@ -14,9 +14,11 @@ namespace syzygy::workflow {
 namespace {
 
 constexpr std::size_t kListedChecksumDigits = 16;
-// The daemon keeps the last 256 IDs of Snapshot.standing. The release of a text that is left out needs a database.
+// The daemon keeps the last 256 IDs of Snapshot.standing. Clients up to 0.5.0 look for their texts only there.
 constexpr std::size_t kStandingTextsMax = 192;
 constexpr std::size_t kStandingVersionsMin = 32;
+// Besides one for each file. The release of a superseded text that is left out needs a database.
+constexpr std::size_t kSupersededTextsMax = 192;
 
 // Empty, which matches any checksum, if `content` is not one.
 std::string listed_checksum(const std::string& content) {
@@ -25,6 +27,16 @@ std::string listed_checksum(const std::string& content) {
     digits.clear();
   }
   return digits;
+}
+
+bool is_text_id(const std::string& id) { return !repeatable_file(StepId{id}).empty(); }
+
+void keep_among_recent_ids(std::span<const std::string> texts, v1::Snapshot& snapshot) {
+  std::vector<std::string> standing(snapshot.standing().begin(), snapshot.standing().end());
+  std::erase_if(standing, is_text_id);
+  const auto newest = static_cast<std::ptrdiff_t>(std::min(standing.size(), kStandingVersionsMin));
+  standing.insert(standing.end() - newest, texts.begin(), texts.end());
+  snapshot.mutable_standing()->Assign(standing.begin(), standing.end());
 }
 
 }  // namespace
@@ -82,14 +94,14 @@ std::optional<v1::AppliedSteps> applied_list_of(const std::vector<migration::App
 
 void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& snapshot) {
   if (!snapshot.has_applied()) return;
-  const auto is_text = [](const std::string& id) { return !repeatable_file(StepId{id}).empty(); };
   std::vector<std::string> texts;
   for (const v1::ListedStep& step : snapshot.applied().steps()) {
-    if (is_text(step.id())) texts.push_back(step.id());
+    if (is_text_id(step.id())) texts.push_back(step.id());
   }
-  if (texts.empty() || texts.size() > kStandingTextsMax) return;
-  const std::size_t room = std::min(kStandingTextsMax - texts.size(),
-                                    kPlanStepsMax - static_cast<std::size_t>(snapshot.applied().steps_size()));
+  if (texts.empty()) return;
+  const std::size_t files = texts.size();
+  const std::size_t room =
+      std::min(files + kSupersededTextsMax, kPlanStepsMax - static_cast<std::size_t>(snapshot.applied().steps_size()));
   for (const StepId& id : std::span(superseded).last(std::min(superseded.size(), room))) {
     if (std::ranges::count(texts, id.value) > 0) continue;  // replaced since the snapshot was read
     texts.push_back(id.value);
@@ -97,11 +109,11 @@ void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& 
     step.set_id(id.value);
     step.set_stage(v1::STAGE_PRE_DEPLOY);
   }
-  std::vector<std::string> standing(snapshot.standing().begin(), snapshot.standing().end());
-  std::erase_if(standing, is_text);
-  const auto newest = static_cast<std::ptrdiff_t>(std::min(standing.size(), kStandingVersionsMin));
-  standing.insert(standing.end() - newest, texts.begin(), texts.end());
-  snapshot.mutable_standing()->Assign(standing.begin(), standing.end());
+  if (files > kStandingTextsMax) return;
+  const auto oldest_superseded = texts.begin() + static_cast<std::ptrdiff_t>(files);
+  const auto excess = static_cast<std::ptrdiff_t>(texts.size() - std::min(texts.size(), kStandingTextsMax));
+  texts.erase(oldest_superseded, oldest_superseded + excess);
+  keep_among_recent_ids(texts, snapshot);
 }
 
 }  // namespace syzygy::workflow

@@ -1,10 +1,13 @@
 #include "workflow/release/release_reader.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "base/step_order.h"
 #include "migration/plan/applied_steps.h"
+#include "migration/plan/missed_texts.h"
 #include "workflow/pending/accepted.h"
 #include "workflow/pending/migrations.h"
 
@@ -16,6 +19,17 @@ migration::PlanRequest whole_pre_deploy_request(const Config& config) {
   request.stage = PlanStage::kPreDeploy;
   request.to.reset();
   return request;
+}
+
+// The ID of a text already has its checksum. The row takes that place, so that a record excuses no later run.
+void list_missed_text(const StepId& text, std::size_t row, v1::AppliedSteps& applied) {
+  auto& steps = *applied.mutable_steps();
+  const auto is_text = [&](const v1::ListedStep& step) { return step.id() == text.value; };
+  const auto listed = std::find_if(steps.begin(), steps.end(), is_text);
+  v1::ListedStep& step = listed != steps.end() ? *listed : *applied.add_steps();
+  step.set_id(text.value);
+  step.set_checksum(fmt::format("{:016x}", row));
+  step.set_stage(v1::STAGE_POST_DEPLOY);
 }
 
 }  // namespace
@@ -45,14 +59,29 @@ Result<Outstanding> HistoryReader::outstanding() {
   if (auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
   std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, target);
-  SYZYGY_TRY(accept_superseded_texts(directory_, snapshot, target, applied));
+  const auto texts = SYZYGY_TRY(accept_superseded_texts(directory_, snapshot, target, applied));
   history_ = std::move(applied);
-  to_compare_ = migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target));
+  to_compare_ = read_to_compare(target, texts);
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot.first_deployment;
   request.server_version = snapshot.server_version;
   const auto plan = SYZYGY_TRY(migration::make_plan(directory_, *history_, request));
   return outstanding_in(plan);
+}
+
+std::optional<ComparedHistory> HistoryReader::read_to_compare(applier::Target& target,
+                                                              const migration::TextHistory& texts) const {
+  auto applied = applied_list_of(migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target)));
+  if (!applied) return std::nullopt;
+  ComparedHistory compared{std::move(*applied)};
+  for (const std::size_t row : migration::missed_texts(directory_, texts))
+    list_missed_text(texts.rows[row].id, row, compared.applied);
+  const std::string& release = context_.config.release;
+  const auto manifest = manifest_of(directory_);
+  if (release.empty() || !manifest || lacked_steps(*manifest, compared.applied).empty()) return compared;
+  // A role that cannot read the audit table still gets the daemon's answer.
+  if (const auto audit = target.audit()) compared.excused = history::excused_in(*audit, release);
+  return compared;
 }
 
 std::vector<migration::AppliedStep> HistoryReader::with_backfills_as_pre_deploy(applier::Target& target) const {
@@ -85,7 +114,7 @@ Result<ReleaseState> ReleaseReader::read_database() {
     state.plan_error = outstanding.error();
   }
   state.manifest = manifest_of(directory_, outstanding ? outstanding->stages : StageHints{});
-  state.applied = applied_list_of(database_.history_to_compare());
+  state.compared = database_.history_to_compare();
   return state;
 }
 

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "applier/target.h"
+#include "migration/plan/repeatable_texts.h"
 #include "workflow/context.h"
 #include "workflow/release/awaited.h"
+#include "workflow/release/compatibility.h"
 
 namespace syzygy::workflow {
 
@@ -29,11 +31,13 @@ class HistoryReader {
 
   // The history from the last outstanding(), even if planning then failed. nullopt if it could not be read.
   [[nodiscard]] const std::optional<std::vector<migration::AppliedStep>>& history() const { return history_; }
-  // The same with each backfill as pre-deploy: it only changes rows, so a release can run without it.
-  // REQUIRES: history().
-  [[nodiscard]] const std::vector<migration::AppliedStep>& history_to_compare() const { return to_compare_; }
+  // The same for a check of compatibility; nullopt if it is too long to list. Each backfill is pre-deploy: it only
+  // changes rows, so a release can run without it. REQUIRES: history().
+  [[nodiscard]] const std::optional<ComparedHistory>& history_to_compare() const { return to_compare_; }
 
  private:
+  [[nodiscard]] std::optional<ComparedHistory> read_to_compare(applier::Target& target,
+                                                               const migration::TextHistory& texts) const;
   [[nodiscard]] std::vector<migration::AppliedStep> with_backfills_as_pre_deploy(applier::Target& target) const;
 
   const Context& context_;
@@ -41,14 +45,14 @@ class HistoryReader {
   migration::PlanRequest request_;
   const db::TargetOptions options_;
   std::optional<std::vector<migration::AppliedStep>> history_;
-  std::vector<migration::AppliedStep> to_compare_;
+  std::optional<ComparedHistory> to_compare_;
 };
 
 struct ReleaseState {
   std::vector<std::string> pending;         // the release's pre-deploy migrations that are not applied
   bool history_known = true;                // false: the daemon does not know what is applied
   std::optional<v1::Manifest> manifest;     // nullopt: too long to list
-  std::optional<v1::AppliedSteps> applied;  // only from the database; nullopt also if it is too long to list
+  std::optional<ComparedHistory> compared;  // only from the database; nullopt also if it is too long to list
   std::optional<Error> plan_error;          // the history was read, but `pending` is unknown
 };
 
@@ -61,6 +65,10 @@ class ReleaseReader {
   Result<ReleaseState> read_database();
   // Errors: those of make_plan().
   Result<ReleaseState> compare_with(const v1::Target& target);
+
+  [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
+  // REQUIRES: read_database() has succeeded.
+  [[nodiscard]] const std::vector<migration::AppliedStep>& applied() const { return *database_.history(); }
 
  private:
   std::vector<migration::Migration> directory_;

@@ -9,6 +9,7 @@
 #include "db/pacing.h"
 #include "workflow/exit_codes.h"
 #include "workflow/release/compatibility.h"
+#include "workflow/release/recent_ids.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/suggested_command.h"
 
@@ -97,14 +98,12 @@ StartCheck::Verdict StartCheck::check() {
 
 StartCheck::Verdict StartCheck::by_database(const ReleaseState& state) {
   if (!state.pending.empty()) return {Verdict::Kind::kPending, missing_steps_text(state.pending)};
-  if (!state.manifest || !state.applied) return {Verdict::Kind::kUnknown, "there are too many migrations to compare"};
-  const v1::Compatibility own = compatibility_of(*state.manifest, *state.applied, config_.release);
+  if (!state.manifest || !state.compared) return {Verdict::Kind::kUnknown, "there are too many migrations to compare"};
+  const v1::Compatibility own = compatibility_as_recorded(*state.manifest, *state.compared, config_.release);
   confirmed_ = own.kind() == v1::Compatibility::KIND_COMPATIBLE && !state.plan_error && !args_.start_within_given;
   record(*state.manifest);
-  Verdict verdict =
-      verdict_of(client_ == nullptr ? own
-                                    : compatibility_at_daemon(context_, *client_, *state.manifest, *state.applied,
-                                                              config_.release, daemon_bound(kStartCallMax).until));
+  Verdict verdict = verdict_of(compatibility_to_start(context_, client_, *state.manifest, *state.compared,
+                                                      config_.release, daemon_bound(kStartCallMax).until));
   if (!state.plan_error || verdict.kind != Verdict::Kind::kCompatible) return verdict;
   return {Verdict::Kind::kInvalid, state.plan_error->message, plan_exit_code(*state.plan_error)};
 }
@@ -114,8 +113,10 @@ StartCheck::Verdict StartCheck::by_daemon() {
   if (!reader_) return ask_daemon(nullptr);
   const auto seen = get_target(*client_, config_.target, daemon_bound(kStartCallMax));
   if (!seen) return unanswered(seen.error());
+  const auto target = with_complete_ids(seen->target(), reader_->directory(), *client_, context_.within(kStartCallMax));
+  if (!target) return unanswered(target.error());
   unanswered_since_.reset();
-  const auto state = reader_->compare_with(seen->target());
+  const auto state = reader_->compare_with(*target);
   if (!state) return {Verdict::Kind::kInvalid, state.error().message, plan_exit_code(state.error())};
   if (!state->history_known)
     return {Verdict::Kind::kUnmigrated, "the daemon does not know which migrations are applied"};

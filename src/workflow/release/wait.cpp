@@ -13,6 +13,7 @@
 #include "workflow/daemon/convert.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/release/image_check.h"
+#include "workflow/release/recent_ids.h"
 #include "workflow/release/release_reader.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
@@ -25,6 +26,7 @@ namespace {
 constexpr Duration kAskMax{50'000};  // longest poll; jitter shortens it by up to half
 constexpr Duration kApartMin{100};   // pause between polls while the target keeps changing
 constexpr Duration kApartMax{4'000};
+constexpr Duration kCompleteIdsWithin{5'000};
 constexpr Duration kCheckInterval{30'000};        // between database checks while the daemon is reachable
 constexpr Duration kCheckIntervalOffline{5'000};  // the same while it is unreachable
 constexpr Duration kQuiet{10'000};                // time without progress before the cause is printed
@@ -118,11 +120,14 @@ class StepsWait {
     const auto answer = client.get_target(request, Bound{std::min(until_, plus(now, wait + grace)), &context_.stop});
     if (context_.stop.signal() != 0) return exit_on(context_.stop.signal());
     if (!answer) return refused(answer.error());
-    if (std::exchange(unreachable_, false)) context_.reporter.info("connected to the daemon");
     answered_ = true;
+    auto target = completed(client, answer->target());
+    if (context_.stop.signal() != 0) return exit_on(context_.stop.signal());
+    if (!target) return refused(target.error());
+    if (std::exchange(unreachable_, false)) context_.reporter.info("connected to the daemon");
     no_run_seen_ = false;
     const bool moved = !seen_ || seen_->revision() != answer->target().revision();
-    seen_ = answer->target();
+    seen_ = std::move(*target);
     if (const auto over = judge(client)) return over;
     if (!moved) {
       apart_ = Backoff{kApartMin, kApartMax};
@@ -130,6 +135,11 @@ class StepsWait {
       rest(apart_.pause(chance_of_wait()));
     }
     return std::nullopt;
+  }
+
+  [[nodiscard]] Result<v1::Target> completed(Client& client, const v1::Target& target) const {
+    if (directory_ == nullptr) return target;
+    return with_complete_ids(target, *directory_, client, context_.within(kCompleteIdsWithin));
   }
 
   WaitEnd refused(const Error& error) {
@@ -245,9 +255,7 @@ class StepsWait {
     if (directory_ == nullptr) return {};
     const auto manifest = manifest_of(reader_ != nullptr ? *directory_ : *awaited_.directory(), outstanding.stages);
     if (!manifest) return skip_image_check(args_, "it has too many migrations, or an ID that is too long");
-    const auto history =
-        reader_ != nullptr && reader_->history() ? std::optional(reader_->history_to_compare()) : std::nullopt;
-    return check_image(context_, args_, *manifest, history, [&] { return client_ != nullptr ? client_ : connect_(); });
+    return check_image(context_, args_, *manifest, reader_, [&] { return client_ != nullptr ? client_ : connect_(); });
   }
 
   Attempt<void> done(const Outstanding& outstanding) const {

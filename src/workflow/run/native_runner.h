@@ -45,6 +45,8 @@ class NativeRunner : public Runner {
 
   // Whether the plan is a first deployment that has both stages. REQUIRES: read_pending() was called.
   [[nodiscard]] bool is_first_deployment() const { return first_deployment_; }
+  // Whether the directory lacked an applied migration that might break it, at the last read_pending().
+  [[nodiscard]] bool may_be_rollback() const { return may_be_rollback_; }
   // Whether the last session was left in order to join with a shorter first deployment. True only once for each.
   bool take_shortened() { return std::exchange(shortened_, false); }
 
@@ -91,6 +93,7 @@ class NativeRunner : public Runner {
   bool admitted_ = false;  // by admit_release()
   bool named_ = false;     // the fence row already has the target's name
   bool first_deployment_ = false;
+  bool may_be_rollback_ = false;
   std::string deferred_;  // see deferred_text()
   std::string needed_first_;
   std::optional<StepId> last_unknown_;  // the last step read whose stage is unknown

@@ -32,20 +32,46 @@ std::string pending_count_text(std::vector<std::string> steps) {
          ")";
 }
 
+// Keeps the daemon's answer for instances that cannot reach it. Best effort, because a region may be unable to write.
+// REQUIRES: the state has both lists.
+void record_excused(const Context& context, applier::Target& target, const ReleaseState& state,
+                    const std::optional<v1::Compatibility>& answer) {
+  const std::string& release = context.config.release;
+  const history::ExcusedSteps& recorded = state.compared->excused;
+  const history::ExcusedSteps lacked = lacked_steps(*state.manifest, state.compared->applied);
+  const bool has_ended =
+      answer && answer->kind() == v1::Compatibility::KIND_LACKS_APPLIED && recorded.contains(answer->step());
+  const bool is_refused = answer && exit_code(*answer) != kExitOk;
+  if (release.empty() || (!has_ended && (is_refused || lacked == recorded))) return;
+  const auto warn = [&](const std::string& why) {
+    context.reporter.warn("could not record whether release " + escape_controls(release) +
+                          " is declared compatible, which its instances need while the daemon is down; rerun this "
+                          "command in a region that can write: " +
+                          why);
+  };
+  if (!answer) return warn("the daemon did not answer");
+  const auto written = target.record_deployment(
+      history::excused_entry(release, has_ended ? history::ExcusedSteps{} : lacked, actor_of(context.config)));
+  if (!written) warn(written.error().message);
+}
+
 // nullopt if the release can be deployed.
 std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOptions& args, Client& client,
-                                         const std::vector<migration::Migration>& directory) {
+                                         Migrations& migrations) {
   const Config& config = context.config;
-  const auto found = ReleaseReader(context, directory).read_database();
+  const auto found = ReleaseReader(context, migrations.directory()).read_database();
   if (!found || found->plan_error) return plan_failure(found ? *found->plan_error : found.error());
   if (args.checks_pending && !found->pending.empty()) {
     return Ended{kExitPlan, Outcome::kNotDeployable,
                  pending_count_text(found->pending) + ", because syzygy.toml sets to = \"" +
                      escape_controls(config.to) + "\". Remove that key, or pass --to to stop there on purpose"};
   }
-  if (!args.checks_compatibility || !found->manifest || !found->applied) return std::nullopt;
-  const v1::Compatibility answer =
-      compatibility_at_daemon(context, client, *found->manifest, *found->applied, config.release);
+  if (!found->manifest || !found->compared) return std::nullopt;
+  const v1::AppliedSteps& applied = found->compared->applied;
+  const auto at_daemon = compatibility_at_daemon(context, client, *found->manifest, applied, config.release);
+  record_excused(context, migrations.target(), *found, at_daemon);
+  if (!args.checks_compatibility) return std::nullopt;
+  const v1::Compatibility answer = at_daemon ? *at_daemon : compatibility_of(*found->manifest, applied, config.release);
   if (exit_code(answer) == kExitOk) return std::nullopt;
   return Ended{exit_code(answer), Outcome::kNotDeployable, compatibility_text(config, answer)};
 }
@@ -126,14 +152,15 @@ std::string waiting_reason(const Config& config, const v1::Round& round) {
 
 }  // namespace
 
-void check_deployable(const Context& context, const MigrateOptions& args, Client& client,
-                      const std::vector<migration::Migration>& directory, Ended& ended) {
-  if ((!args.checks_pending && !args.checks_compatibility) || ended.exit_code != kExitOk ||
-      ended.outcome == Outcome::kVoted) {
-    return;
-  }
-  const auto obstacle = deployment_obstacle(context, args, client, directory);
-  if (!obstacle) return;
+void check_deployable(const Context& context, const MigrateOptions& args, Client& client, NativeRunner& runner,
+                      Ended& ended) {
+  if (ended.exit_code != kExitOk || ended.outcome == Outcome::kVoted) return;
+  const Config& config = context.config;
+  const bool checks = args.checks_pending || args.checks_compatibility;
+  const bool deploys_release = !config.release.empty() && !config.post_deploy && config.revert_to.empty();
+  if (!checks && !(deploys_release && runner.may_be_rollback())) return;
+  const auto obstacle = deployment_obstacle(context, args, client, runner.migrations());
+  if (!obstacle || !checks) return;
   if (ended.steps_done > 0) context.reporter.info(ended.message);
   ended.exit_code = context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : obstacle->exit_code;
   ended.outcome = obstacle->outcome;
@@ -210,7 +237,7 @@ Ended after_applying(Ended applied, const Ended& unvoted) {
 }
 
 std::expected<Rollout, Ended> await_rollout(const Context& context, const MigrateOptions& args, Client& client,
-                                            Migrations& migrations) {
+                                            Migrations& migrations, const ApplyReady& apply_ready) {
   const Config& config = context.config;
   const BootTime until = plus(BootClock::now(), config.timeout);
   for (std::optional<Ended> unvoted;;) {
@@ -220,6 +247,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, const Migrat
     }
     Rollout rollout = rollout_of(config, args.deployed, target);
     if (rollout.obstacle.empty()) return rollout;
+    const bool has_applied = SYZYGY_TRY(apply_ready(target));
     if (config.release.empty()) {
       return std::unexpected(Ended{kExitUsage, Outcome::kRefused,
                                    "--release is required, because the instances of this target report theirs: "
@@ -227,7 +255,7 @@ std::expected<Rollout, Ended> await_rollout(const Context& context, const Migrat
                                    "RELEASE_MISSING"});
     }
     const bool timed_out = BootClock::now() >= until;
-    if (!unvoted || timed_out) unvoted = without_vote(migrations, rollout.obstacle);
+    if (!unvoted || has_applied || timed_out) unvoted = without_vote(migrations, rollout.obstacle);
     if (config.exits_when_pending || unvoted->outcome != Outcome::kPending) return std::unexpected(*unvoted);
     if (timed_out) {
       return std::unexpected(Ended{kExitGate, Outcome::kTimeout,

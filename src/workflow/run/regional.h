@@ -3,6 +3,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -10,13 +11,15 @@
 #include "workflow/context.h"
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/run/native_runner.h"
 #include "workflow/run/region_vote.h"
 
 namespace syzygy::workflow {
 
 // Turns the success of --pre-deploy into a failure if the checks that `args` asks for show that the release cannot run.
-void check_deployable(const Context& context, const MigrateOptions& args, Client& client,
-                      const std::vector<migration::Migration>& directory, Ended& ended);
+// For a rollback, with or without `regions`, it also records the migrations that the daemon excuses.
+void check_deployable(const Context& context, const MigrateOptions& args, Client& client, NativeRunner& runner,
+                      Ended& ended);
 
 // After --pre-deploy has applied migrations, tells the daemon that this release's pipeline is the region's latest. A
 // run with nothing pending has already done so. Failure is only a warning.
@@ -37,10 +40,13 @@ void end_vote_after_refusal(const Context& context, Client& client, const Migrat
 // Migrations::stop_after().
 std::optional<StepId> last_applicable(const ReadyMigrations& ready, Migrations& migrations);
 
-// Returns once the region may vote. Otherwise the error is the command's result: at once, or after --timeout if the
-// command waits.
+// Applies the migrations that need no new vote, and returns whether there were any. The error is the command's result.
+using ApplyReady = std::function<std::expected<bool, Ended>(const v1::Target&)>;
+
+// Returns once the region may vote, and calls `apply_ready` until then. Otherwise the error is the command's result: at
+// once, or after --timeout if the command waits.
 std::expected<Rollout, Ended> await_rollout(const Context& context, const MigrateOptions& args, Client& client,
-                                            Migrations& migrations);
+                                            Migrations& migrations, const ApplyReady& apply_ready);
 
 // The result of a run that has applied migrations, and then ends without a vote. Pure.
 Ended after_applying(Ended applied, const Ended& unvoted);

@@ -75,6 +75,9 @@ class Project:
             self.deploy(release, region)
             self.run(release, "migrate --post-deploy --deployed", region)
 
+    def declare(self, release: Release, scope: str = "--applied") -> None:
+        self.run(release, f"presence compatible {release.name} {scope} --reason unused")
+
     def accepts(self, release: Release, commands: tuple[str, ...] = ("wait --pre-deploy --timeout 5s", "can-deploy")) -> None:
         for command in commands:
             for without_database in ({}, {"DATABASE_URL": ""}):
@@ -182,6 +185,9 @@ class Scenarios(CliTest):
         v2 = self.shipped(self.v1, fees=LATE)
         v3 = self.shipped(v2, fees=LATE + 1)
         self.project.finish(v3)
+        for release in (self.v1, v2):
+            self.project.run(release, "can-deploy --dir migrations", code=65)
+            self.project.declare(release)
         self.project.accepts(self.v1)
         self.project.finish(v2)
         self.project.expect(v3.texts)
@@ -234,6 +240,7 @@ class Team:
         self.random = random.Random(seed)
         self.main = [project.release()]
         project.finish(self.main[0])
+        project.run(self.main[0], "presence compatible v* --always --reason 'every text has the same column'")
 
     def act(self) -> None:
         action = self.random.choice((self.forward, self.forward, self.roll_back, self.revert, self.hotfix))

@@ -13,7 +13,8 @@ import time
 from collections import deque
 from pathlib import Path
 
-from .team import WEIGHTS
+from .flyway import FlywayTeam
+from .team import Team
 from .year import RECIPES, play
 
 ENTRIES_SHOWN = 80
@@ -23,7 +24,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="team_year", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--releases", type=int, default=200, metavar="N", help="least number of releases (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=1, metavar="S", help="determines the events (default: %(default)s)")
-    parser.add_argument("--events", nargs="+", choices=WEIGHTS, default=[*WEIGHTS], help="play only these, and the merges that they need")
+    parser.add_argument(
+        "--events", nargs="+", choices=Team.weights | FlywayTeam.weights, help="play only these, and the merges that they need"
+    )
+    parser.add_argument("--flyway", action="store_true", help="play the team that has a repeatable view, and declares releases compatible")
     parser.add_argument("--recipes", type=Path, default=RECIPES, metavar="DIR", help="another version of deploy/ci")
     parser.add_argument("--verbose", action="store_true", help="print every job and its output")
     arguments = parser.parse_args()
@@ -32,9 +36,13 @@ def main() -> int:
             parser.error(f"set {variable} to the path of the {variable.lower()} program")
         os.environ[variable] = os.path.abspath(os.environ[variable])
     start, last = time.monotonic(), deque(maxlen=ENTRIES_SHOWN)
-    events = [event for event in WEIGHTS if event in ("merge", *arguments.events)]
+    kind = FlywayTeam if arguments.flyway else Team
+    chosen = {"merge", *(arguments.events or kind.weights)}
+    if not chosen <= kind.weights.keys():
+        parser.error(f"this team's events are {', '.join(kind.weights)}")
+    events = [event for event in kind.weights if event in chosen]
     try:
-        happened = play(arguments.seed, arguments.releases, print if arguments.verbose else last.append, events, arguments.recipes)
+        happened = play(arguments.seed, arguments.releases, print if arguments.verbose else last.append, events, arguments.recipes, kind)
     except AssertionError as broken:
         print(*last, f"\nFAILED with --seed {arguments.seed}: {broken}", sep="\n")
         return 1

@@ -189,14 +189,20 @@ class Environment:
             if region.deployed:
                 self._check_can_start(region)
 
+    def query_error(self, release: Release) -> str:
+        """Empty if the release's query works."""
+        try:
+            self.database.execute(f"SELECT {', '.join(release.columns)} FROM parcels")
+        except psycopg.ProgrammingError as error:
+            return error.diag.message_primary
+        return ""
+
     def _check_can_start(self, region: Region) -> None:
         """Starts no instance, because the daemon would see it."""
         release = region.deployed
         problem = f"{region.name} has deployed {release}, which can no longer start"
-        try:
-            self.database.execute(f"SELECT {', '.join(release.columns)} FROM parcels")
-        except psycopg.ProgrammingError as error:
-            raise AssertionError(f"{problem}: {error.diag.message_primary}") from None
+        error = self.query_error(release)
+        assert not error, f"{problem}: {error}"
         if (state := (release.commit, len(self.applied()))) not in self._can_start:
             verdict = self.shell(release, 'syzygy can-deploy --dir migrations --database "$DATABASE_URL"')
             assert verdict.code == 0, f"{problem}: {verdict.out}{verdict.err}"

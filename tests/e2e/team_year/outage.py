@@ -3,6 +3,7 @@
 import random
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from typing import Callable
 
 import yaml
 
@@ -26,12 +27,15 @@ class Outages:
         if self._random.random() < STOPPED_SHARE:
             self.stop_daemon(environment)
 
-    def stop_daemon(self, environment: Environment, loses_store: bool = False) -> None:
+    def stop_daemon(
+        self, environment: Environment, loses_store: bool = False, meanwhile: Callable[[Environment], None] = lambda _: None
+    ) -> None:
         world = environment.world
         self.count += 1
         world.log("  the daemon stops")
         world.daemon.kill()
         self._start_instances(environment)
+        meanwhile(environment)
         if loses_store:
             world.log("  its store is emptied")
             world.daemon.empty_store()

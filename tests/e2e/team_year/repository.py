@@ -56,9 +56,12 @@ class Repository:
         for name, text in (("deploy", DEPLOY_SCRIPT), ("server", SERVER_SCRIPT)):
             (self.path / name).write_text(text)
             (self.path / name).chmod(0o755)
-        (self.path / "migrations/0001_parcels.sql").write_text("CREATE TABLE parcels (id int);\nINSERT INTO parcels VALUES (1);\n")
+        self.create_parcels()
         self.use("id")
         self.commit("Create parcels")
+
+    def create_parcels(self) -> None:
+        (self.path / "migrations/0001_parcels.sql").write_text("CREATE TABLE parcels (id int);\nINSERT INTO parcels VALUES (1);\n")
 
     def shell(self, command: str, **variables: str) -> Ended:
         env = {**self._env, **variables}
@@ -95,8 +98,11 @@ class Repository:
 
     def release(self, revision: str = "main") -> Release:
         tree = self.git("ls-tree", "-r", revision)
-        migrations = [Migration(id, name, blob) for blob, id, name in re.findall(r"(\w+)\tmigrations/(\d+)_(\w+)\.sql", tree)]
+        migrations = self.migrations_in(tree)
         return Release(self.git("rev-parse", revision), frozenset(re.findall(r"\tuses/(\w+)", tree)), frozenset(migrations))
+
+    def migrations_in(self, tree: str) -> list[Migration]:
+        return [Migration(id, name, blob) for blob, id, name in re.findall(r"(\w+)\tmigrations/(\d+)_(\w+)\.sql", tree)]
 
     def checkout(self, release: Release) -> Path:
         path = self._checkouts / release.commit

@@ -12,7 +12,7 @@ from . import advice
 from .environment import APPLIED_BUT_WITHDRAWN, FAILING_CONSTRAINT, HOLD, Environment, Mishap, Region, World
 from .outage import Outages
 from .recipes import Recipe, Result
-from .repository import Migration, Release
+from .repository import Migration, Release, Repository
 
 WEIGHTS = {
     "merge": 10,
@@ -40,8 +40,11 @@ RECENT = 3  # how many jobs back a rollback or a retry reaches
 
 
 class Team:
-    """An event is a method named in WEIGHTS. It returns False if the present state gives no occasion for it, and is then tried
+    """An event is a method named in `weights`. It returns False if the present state gives no occasion for it, and is then tried
     again after a merge."""
+
+    repository_class = Repository
+    weights = WEIGHTS
 
     def __init__(self, world: World, recipes: list[Recipe], seed: int) -> None:
         self.world, self.repository, self.recipes = world, world.repository, recipes
@@ -63,7 +66,7 @@ class Team:
         for event in self.random.sample(events, len(events)):
             self.happen(event)
         while self.releases < releases:
-            self.happen(*self.random.choices(events, [WEIGHTS[event] for event in events]))
+            self.happen(*self.random.choices(events, [self.weights[event] for event in events]))
         self.catch_up()
 
     def happen(self, event: str) -> None:

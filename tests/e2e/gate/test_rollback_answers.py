@@ -1,0 +1,100 @@
+"""What can-deploy, run and wait say about a rollback: after a post-deploy R__ text, without the daemon, and with many R__ files."""
+
+import unittest
+from contextlib import closing
+
+from ..support.daemon import Daemon
+from ..support.processes import free_port
+from ..support.site import Site
+from .test_repeatables import LATE, Project, Release
+
+CAN_DEPLOY = "can-deploy --dir migrations"
+RUN = "run --dir migrations --timeout 300ms -- true"
+WAIT = "wait --dir migrations --pre-deploy --timeout 2s"
+
+
+class RollbackAnswers(unittest.TestCase):
+    def setUp(self) -> None:
+        self.daemon = self.enterContext(closing(Daemon()))
+        self.project = Project(self.enterContext(closing(Site(self.daemon))))
+        self.v1 = self.project.release()
+
+    def write(self, release: Release, name: str, sql: str) -> None:
+        (self.project.shop.checkout(release.name) / "migrations" / name).write_text(sql)
+
+    def migrate(self, release: Release, flags: str = "", code: int = 0) -> None:
+        """Without regions, and with both stages at once unless `flags` has one."""
+        self.project.shop.configure(release.name, regions=None, format="flyway", dir="migrations", database=self.project.shop.site.database)
+        self.project.run(release, f"migrate --quorum 1 {flags}", code=code)
+
+    def cut_off(self, release: Release, command: str, code: int = 0, **env: str) -> None:
+        self.project.run(release, command, code=code, SYZYGY_DAEMON=f"127.0.0.1:{free_port()}", SYZYGY_START_WITHIN="200ms", **env)
+
+    def test_a_record_covers_one_release_until_its_declaration_ends(self) -> None:
+        twin, v3 = self.project.release(), self.project.release()
+        self.write(v3, "V2__drop.sql", "DROP TABLE t1;")
+        for release in (self.v1, twin, v3):
+            self.migrate(release)
+        self.project.declare(self.v1)
+        self.assertIn(f"presence compatible {twin.name} ", self.project.run(twin, CAN_DEPLOY, code=65).out)
+        for release in (self.v1, self.v1, twin):
+            self.migrate(release, "--pre-deploy")
+        self.assertEqual(self.project.run(self.v1, "history").out.count(" compatible "), 1)
+        self.cut_off(self.v1, RUN)
+        self.cut_off(self.v1, f"{WAIT} --fail-on-incompatible")
+        self.cut_off(twin, RUN, 65)
+        self.project.declare(self.v1, "--end")
+        self.project.run(self.v1, RUN, code=65, SYZYGY_START_WITHIN="30s")
+        self.migrate(self.v1, "--pre-deploy")
+        self.cut_off(self.v1, RUN, 65)
+
+    def test_a_release_that_was_declared_before_the_text_restarts_even_after_the_store_is_lost(self) -> None:
+        v2 = self.project.release(fees=LATE)
+        self.migrate(self.v1)
+        self.migrate(v2, "--pre-deploy")
+        self.project.declare(self.v1, "")
+        self.migrate(v2, "--post-deploy")
+        self.migrate(self.v1, "--pre-deploy")
+        self.project.expect(v2.texts)
+        self.daemon.empty_store()
+        self.daemon.start()
+        self.assertIn("relying on the record", self.project.run(self.v1, RUN, SYZYGY_START_WITHIN="30s").err)
+
+    def test_neither_a_declaration_nor_its_record_covers_a_later_run_of_the_text(self) -> None:
+        v2, v3 = self.project.release(fees=LATE), self.project.release(fees=2)
+        for release in (self.v1, v2, v3):
+            self.migrate(release)
+        self.project.run(self.v1, CAN_DEPLOY, code=65)
+        self.assertIn("Not checked", self.project.run(self.v1, "can-deploy --release v1").out)
+        self.project.declare(self.v1)
+        self.migrate(self.v1, "--pre-deploy")
+        self.cut_off(self.v1, RUN)
+        self.migrate(v2)
+        self.cut_off(self.v1, RUN, 65)
+        self.assertIn("--repeatable R__fees=run", self.project.run(self.v1, CAN_DEPLOY, code=65).out)
+        self.migrate(self.v1, "--pre-deploy --repeatable R__fees=run")
+        self.project.run(self.v1, CAN_DEPLOY)
+
+    def test_a_text_that_never_ran_is_older_only_if_it_was_skipped(self) -> None:
+        v2, v3, hotfix = (self.project.release(fees=text) for text in (LATE, LATE + 1, 2))
+        self.project.deploy(self.v1)
+        self.project.finish(v2)
+        self.assertIn("R__ files are not checked", self.project.run(v2, "status").out)
+        self.project.deploy(v3)
+        self.assertIn("lacks post-deploy", self.project.run(hotfix, "migrate --pre-deploy --repeatable R__fees=skip", code=65).err)
+
+    def test_a_file_that_the_release_lacks_is_named_as_unchecked(self) -> None:
+        for release in (self.v1, self.project.release(taxes=LATE)):
+            self.migrate(release)
+        self.assertRegex(self.project.run(self.v1, CAN_DEPLOY).out, "Not checked: .*R__taxes")
+
+    def test_more_files_than_recent_ids(self) -> None:
+        old = self.project.release(**{f"view{number}": 1 for number in range(260)})
+        new = self.project.release(old, view0=2)
+        self.write(new, "V2__drop.sql", "DROP TABLE t1;")
+        self.project.deploy(old)
+        self.assertRegex(self.project.run(new, RUN, code=81, DATABASE_URL="").err, r"migration R__view0@\w+ is not applied")
+        for region in ("eu", "us"):
+            self.project.deploy(new, region)
+        self.project.run(old, RUN, DATABASE_URL="")
+        self.project.run(new, WAIT, DATABASE_URL="")
