@@ -59,7 +59,10 @@ def obstacle(migration: Any) -> str:
         return "it sets atomic = False, and so manages its own transactions"
     for _, operation in flat(migration.operations):
         if not is_plain_sql(operation) or any(base.__name__ == "CreateExtension" for base in type(operation).__mro__):
-            return f"{type(operation).__name__} runs its own code or transactions. Move that operation to a migration of its own"
+            return (
+                f"{type(operation).__name__} runs its own code or transactions. If it only fills a column, replace it with a RunSQL "
+                "that has one UPDATE. Otherwise move it to a migration of its own"
+            )
     return ""
 
 
