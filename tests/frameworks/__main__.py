@@ -1,25 +1,18 @@
-"""python -m tests.frameworks [FRAMEWORK...]: SYZYGY and SYZYGYD name the programs. Exits 1 if a cell fails, or if no control does."""
+"""python -m tests.frameworks [FRAMEWORK...]: SYZYGY and SYZYGYD name the programs.
+
+Exits 1 if a change fails other than by a known limit, if no control fails, or if a planted fault goes unnoticed.
+"""
 
 import argparse
-import logging
+import multiprocessing
+import os
 import sys
-import textwrap
-from collections import deque
-from collections.abc import Iterator
-from contextlib import closing
+from concurrent.futures import ProcessPoolExecutor
 
-from tests.e2e.support.postgres import Postgres
-from tests.e2e.support.tools import InstallError
-
-from . import report
-from .cell import Cell
+from . import planted, report, results
 from .changes import CHANGES
-from .checkout import Failed
+from .jobs import Job
 from .projects import PROJECTS
-from .projects.project import Project
-from .trial import Trial
-
-_PROBLEMS_SHOWN = 5
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -32,65 +25,56 @@ def parse_arguments() -> argparse.Namespace:
         help=f"{', '.join(PROJECTS)} [all]",
     )
     parser.add_argument("--changes", nargs="+", choices=[one.name for one in CHANGES], metavar="CHANGE", help="%(choices)s")
-    parser.add_argument("--only", choices=report.MODES, help="run only with Syzygy, or only with the framework's own command")
+    parser.add_argument(
+        "--only", choices=results.MODES, help="run only with Syzygy, with the framework's own command, or with planted faults"
+    )
+    parser.add_argument("--jobs", type=int, default=1, help="how many applications run at once")
     parser.add_argument("--seed", type=int, default=1, help="chooses the rows and columns that are written")
-    parser.add_argument("--record", action="store_true", help="update results/ and the tables of docs/frameworks.md")
+    parser.add_argument("--record", action="store_true", help="after a whole run, replace results/ and the tables of docs/frameworks.md")
     parser.add_argument("--verbose", action="store_true", help="print every command with its output, and every failed request")
     arguments = parser.parse_args()
     if unknown := set(arguments.frameworks) - set(PROJECTS):
         parser.error(f"unknown framework {', '.join(sorted(unknown))}; choose from {', '.join(PROJECTS)}")
+    if arguments.only == "planted" and planted.FRAMEWORK not in arguments.frameworks:
+        parser.error(f"faults are planted only in {planted.FRAMEWORK}")
+    if arguments.record and (arguments.changes or arguments.only or set(arguments.frameworks) != set(PROJECTS)):
+        parser.error("--record publishes one whole run; omit the frameworks, --changes and --only")
+    if arguments.record and not results.clean_commit():
+        parser.error("--record names the commit that was tested; commit your changes first")
     return arguments
 
 
-def print_cell(label: str, cell: Cell, in_full: bool) -> None:
-    counts = "{requests} requests, {failed} failed, {writes} writes, {lost} lost, {wrong} wrong reads".format(**cell.summary())
-    print(f"{label:<34} {'fails ' if cell.problems else 'passes'}  {'; '.join(filter(None, [counts, cell.detour, *cell.answers]))}")
-    for problem in cell.problems[: _PROBLEMS_SHOWN if in_full else 1]:
-        print(textwrap.indent(problem if in_full else textwrap.shorten(problem, 200), "    "))
-
-
-def ship_all(kind: type[Project], mode: str, server: Postgres, arguments: argparse.Namespace) -> Iterator[Cell]:
-    """Starts from the first release again after a change that has done lasting damage."""
-    remaining = deque(one for one in CHANGES if one.only in ("", kind.name) and (not arguments.changes or one.name in arguments.changes))
-    with_syzygy = mode == "syzygy"
-    while remaining:
-        with closing(Trial(kind, server, with_syzygy, arguments.seed)) as trial:
-            while remaining and not trial.is_broken:
-                change = remaining.popleft()
-                cell = trial.ship(change, is_last=not remaining)
-                print_cell(f"{kind.name} {mode} {change.name}", cell, in_full=with_syzygy)
-                if arguments.record:
-                    report.record(kind.name, mode, trial.versions, {change.name: cell.summary()})
-                yield cell
-
-
-def check(kind: type[Project], mode: str, server: Postgres, arguments: argparse.Namespace) -> bool:
-    try:
-        cells = list(ship_all(kind, mode, server, arguments))
-    except (Failed, InstallError) as failure:
-        print(f"error: could not set up {kind.name}: {failure}")
-        return False
-    if mode == "syzygy":
-        return not any(cell.problems for cell in cells)
-    if not arguments.changes and not any(cell.errors for cell in cells):
-        print(f"error: no request failed without Syzygy, so the application for {kind.name} proves nothing")
-        return False
-    return True
+def run_all(jobs: list[Job], at_once: int) -> list[results.Result | None]:
+    if at_once == 1:
+        return [job.run() for job in jobs]
+    # A forked worker would skip the atexit handlers, which remove its files.
+    with ProcessPoolExecutor(at_once, multiprocessing.get_context("spawn")) as processes:
+        return list(processes.map(Job.run, jobs))
 
 
 def main() -> int:
     arguments = parse_arguments()
-    sys.stdout.reconfigure(line_buffering=True)
-    logging.basicConfig(level=logging.INFO if arguments.verbose else logging.WARNING, format="%(message)s")
-    runs = [(name, mode) for name in arguments.frameworks for mode in report.MODES if arguments.only in (None, mode)]
-    with closing(Postgres()) as server:
-        failed = [(name, mode) for name, mode in runs if not check(PROJECTS[name], mode, server, arguments)]
+    commit = results.clean_commit() if arguments.record else ""
+    jobs = [
+        Job(framework, mode, arguments.changes or (), arguments.seed, arguments.verbose)
+        for mode in ([arguments.only] if arguments.only else results.MODES)
+        for framework in arguments.frameworks
+        if mode != "planted" or framework == planted.FRAMEWORK
+    ]
+    outcomes = list(zip(jobs, run_all(jobs, arguments.jobs), strict=True))
+    if arguments.record:
+        for job, result in outcomes:
+            if result:
+                results.record(job.framework, job.mode, {"commit": commit, "seed": job.seed, "cores": os.cpu_count(), **result})
+        if all(result for _, result in outcomes):
+            report.PAGE.write_text(report.page())
+
     selection = f" --changes {' '.join(arguments.changes)}" if arguments.changes else ""
-    for name, mode in failed:
-        print(
-            f"failed; to replay: SYZYGY_SEED={arguments.seed} SYZYGY_FRAMEWORKS='{name} --only {mode}{selection} --verbose' ./dev check frameworks"
-        )
-    return 1 if failed else 0
+    failures = [(job, failure) for job, result in outcomes if (failure := job.failure(result))]
+    for job, failure in failures:
+        flags = f"{job.framework} --only {job.mode}{selection} --verbose"
+        print(f"error: {failure}; to replay: SYZYGY_SEED={job.seed} SYZYGY_FRAMEWORKS='{flags}' ./dev check frameworks")
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":

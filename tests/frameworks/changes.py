@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from .release import Change, Detour, Migration, Release
 from .schema import (
+    UPSERT_KEY,
     AddCheck,
     AddColumn,
     AddForeignKey,
@@ -13,6 +14,8 @@ from .schema import (
     CreateTable,
     DropColumn,
     EditModel,
+    Expression,
+    Fill,
     Loop,
     Program,
     RenameColumn,
@@ -24,7 +27,7 @@ from .schema import (
     Widen,
     WidenKey,
 )
-from .traffic import PERMANENT_IDS
+from .seeds import PERMANENT_IDS
 
 _ROLES = ("member", "admin")
 _NOTES = ("gift", "fragile", "urgent", "bulky")
@@ -32,6 +35,7 @@ _USERS = (
     Column("name", "text", default="anonymous"),
     Column("email", "text"),
     Column("fax", "text"),
+    Column("city", "text", null=True),
     Column("karma", "integer"),
     Column("visits", "integer", null=True),
     Column("logins", "integer", null=True),
@@ -46,6 +50,7 @@ _ORDERS = (
     Column("quantity", "integer"),
     Column("cents", "integer", null=True),
     Column("points", "integer", null=True),
+    Column("bonus", "integer", null=True),
 )
 _TICKETS = (
     Column("subject", "text"),
@@ -54,15 +59,14 @@ _TICKETS = (
     Column("state", "text", null=True, choices=("open", "closed", "new")),
     Column("priority", "text", null=True, choices=("high", "low", "normal")),
 )
-FIRST_RELEASE = Release(
-    [
-        Migration(
-            CreateTable(Table("users", "User", "user", _USERS)),
-            CreateTable(Table("orders", "Order", "order", _ORDERS)),
-            CreateTable(Table("tickets", "Ticket", "ticket", _TICKETS, id_type="integer")),
-        )
-    ]
-)
+_IN_EVERY_ENTITY = (Column(UPSERT_KEY, "text"), Column("lock_version", "version"), Column("updated_at", "timestamp"))
+
+
+def _entity(name: str, columns: tuple[Column, ...], id_type: str = "bigint") -> CreateTable:
+    return CreateTable(Table(f"{name}s", name.title(), name, columns + _IN_EVERY_ENTITY, id_type, unique=(UPSERT_KEY,)))
+
+
+FIRST_RELEASE = Release([Migration(_entity("user", _USERS), _entity("order", _ORDERS), _entity("ticket", _TICKETS, "integer"))])
 
 
 def _add_required() -> Change:
@@ -74,21 +78,21 @@ def _add_required() -> Change:
 def _compute() -> Change:
     migration = Migration(
         AddColumn("users", Column("handle", "text", null=True, holds="email", encode=str.upper)),
-        Sql("UPDATE users SET handle = upper(email)"),
+        Fill("users", "handle", Expression("upper(email)", "models.functions.Upper('email')")),
         SetNotNull("users", "handle"),
     )
     return Change("compute", "Compute it from other columns", "user", [Release([migration], answers=["--fill follow"])])
 
 
 def _constant_fill() -> Change:
-    migration = Migration(AddColumn("users", Column("notified", "boolean", null=True)), Sql("UPDATE users SET notified = false"))
-    release = Release([migration], existing={"notified": False}, omitted={"notified": {False, None}})
+    migration = Migration(AddColumn("users", Column("notified", "boolean", null=True)), Fill("users", "notified", False))
+    release = Release([migration], answers=["--stage pre_deploy"], existing={"notified": False}, omitted={"notified": {False, None}})
     return Change("constant-fill", "Fill a new column with a constant", "user", [release])
 
 
 def _require() -> Change:
-    migration = Migration(Sql("UPDATE orders SET cents = 0 WHERE cents IS NULL"), SetNotNull("orders", "cents"))
-    release = Release([migration], replaced={"cents": (None, 0)})
+    migration = Migration(Fill("orders", "cents", 0, only_nulls=True), SetNotNull("orders", "cents"))
+    release = Release([migration], answers=["--stage post_deploy"], replaced={"cents": (None, 0)})
     no_nulls = Release(code=[EditModel("orders", "cents", {"choices": tuple(range(1, 100))})])
     detour = Detour("Two releases", "null-in-required-column", [no_nulls, replace(release, answers=["ignore null-in-required-column"])])
     return Change("require", "Require an existing column", "order", [release], detour)
@@ -110,6 +114,12 @@ def _enum_value() -> Change:
 def _rename() -> Change:
     release = Release([Migration(RenameColumn("users", "name", "full_name"))])
     return Change("rename", "Rename a column", "user", [release], rolls_back=True)
+
+
+def _rename_date() -> Change:
+    """Some upserts set this column to DEFAULT. Rails maintains it under either name."""
+    release = Release([Migration(RenameColumn("orders", "updated_at", "updated_on"))])
+    return Change("rename-date", "Rename the date of the last update", "order", [release])
 
 
 def _drop() -> Change:
@@ -160,7 +170,8 @@ def _slow_move() -> Change:
 
 def _widening(name: str, title: str, entity: str, operation: Widen | WidenKey) -> Change:
     generated, edited = (
-        Release([Migration(operation, by_hand=by_hand)], answers=["ignore prepared-result-type"]) for by_hand in (False, True)
+        Release([Migration(operation, by_hand=by_hand)], answers=["ignore prepared-result-type", "--stage post_deploy"])
+        for by_hand in (False, True)
     )
     return Change(name, title, entity, [generated], Detour("Edited SQL", r"ALTER COLUMN \S+ TYPE|TYPE bigint", [edited]))
 
@@ -168,7 +179,7 @@ def _widening(name: str, title: str, entity: str, operation: Widen | WidenKey) -
 def _new_name() -> Change:
     migration = Migration(
         AddColumn("users", Column("login_count", "bigint", null=True, holds="logins")),
-        Sql("UPDATE users SET login_count = logins"),
+        Fill("users", "login_count", Expression("logins", "models.F('logins')")),
         DropColumn("users", "logins"),
     )
     return Change("new-name", "Change a type under a new name", "user", [Release([migration])])
@@ -177,7 +188,7 @@ def _new_name() -> Change:
 def _meaning() -> Change:
     migration = Migration(
         AddColumn("orders", Column("total", "bigint", null=True, holds="price", encode=lambda price: price * 100)),
-        Sql("UPDATE orders SET total = price * 100"),
+        Fill("orders", "total", Expression("price * 100", "models.F('price') * 100")),
         DropColumn("orders", "price"),
     )
     release = Release([migration], answers=['--reverse "price = round(total / 100.0, 2)"'])
@@ -189,10 +200,22 @@ def _constraints() -> Change:
     return Change("constraints", "Add an index or a constraint", "order", [Release([migration], answers=["--stage post_deploy"])])
 
 
+def _backfill_of(column: str) -> Release:
+    migration = Migration(Fill("orders", column, 0, only_nulls=True), marker="backfill")
+    return Release([migration], [EditModel("orders", column, {"choices": tuple(range(1, 100))})], replaced={column: (None, 0)})
+
+
 def _backfill() -> Change:
-    migration = Migration(Sql("UPDATE orders SET points = 0 WHERE points IS NULL"), marker="backfill")
-    release = Release([migration], [EditModel("orders", "points", {"choices": tuple(range(1, 100))})], replaced={"points": (None, 0)})
-    return Change("backfill", "Backfill rows", "order", [release])
+    return Change("backfill", "Backfill rows", "order", [_backfill_of("points")])
+
+
+def _rename_race() -> Change:
+    release = Release([Migration(RenameColumn("users", "city", "town"))])
+    return Change("rename-race", "Forced races with a rename", "user", [release], races_on="city")
+
+
+def _backfill_race() -> Change:
+    return Change("backfill-race", "Forced races with a backfill", "order", [_backfill_of("bonus")], races_on="quantity")
 
 
 def _hstore() -> Change:
@@ -202,9 +225,11 @@ def _hstore() -> Change:
 
 
 def _ruby_data() -> Change:
-    """The program reads a column that its own release no longer has."""
+    """The program reads a column that its own release no longer has. Without the lock, it would skip a row whose version has changed."""
+    change = "{ |ticket| ticket.update_columns(team: ticket.attributes['queue']&.upcase) }"
     program = Program(
-        "Ticket.reset_column_information\nTicket.find_each { |one| one.update_columns(team: one.attributes['queue']&.upcase) }"
+        f"Ticket.reset_column_information\nTicket.in_batches(of: 50) {{ |batch| Ticket.transaction {{ batch.lock.each {change} }} }}",
+        is_atomic=False,
     )
     release = Release(
         [
@@ -298,6 +323,7 @@ CHANGES = (
     _default(),
     _enum_value(),
     _rename(),
+    _rename_date(),
     _drop(),
     _move(),
     _slow_move(),
@@ -318,5 +344,7 @@ CHANGES = (
     _view_revert(),
     _view_rollback(),
     _view_hotfix(),
-    _add_required(),  # last, because the control stops at it and would have to start again
+    _add_required(),  # the control stops at it, and would have to start again for another change
+    _rename_race(),
+    _backfill_race(),  # likewise for the frameworks that lose a value here
 )

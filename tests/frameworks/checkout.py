@@ -1,20 +1,18 @@
 """A directory with an application's files, and the environment of the commands that run there."""
 
+import contextlib
 import logging
 import os
 import shutil
 import signal
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.e2e.support.processes import BOUND
 
-_PAUSE_SECONDS = 0.05  # between the requests that are sent while a command runs
 _TIMEOUT_SECONDS = 5 * BOUND
 
 
@@ -51,8 +49,7 @@ class Checkout:
         lines.insert(above_line - 1, f"{text}\n")
         (self.root / path).write_text("".join(lines))
 
-    def run(self, script: str, meanwhile: Callable[[], None] = lambda: None) -> Outcome:
-        deadline = time.monotonic() + _TIMEOUT_SECONDS
+    def run(self, script: str) -> Outcome:
         with tempfile.TemporaryFile("w+") as log:
             process = subprocess.Popen(
                 ["sh", "-ec", script],
@@ -64,9 +61,8 @@ class Checkout:
                 process_group=0,
             )
             try:
-                while process.poll() is None and time.monotonic() < deadline:
-                    meanwhile()
-                    time.sleep(_PAUSE_SECONDS)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(_TIMEOUT_SECONDS)
             finally:
                 if process.poll() is None:
                     os.killpg(process.pid, signal.SIGKILL)
@@ -75,8 +71,8 @@ class Checkout:
         logging.info("%s %s$ %s\n%s", self.environment.get("SYZYGY_REGION", ""), self.root.name, script, outcome.output)
         return outcome
 
-    def must(self, script: str, meanwhile: Callable[[], None] = lambda: None) -> str:
-        code, output = self.run(script, meanwhile)
+    def must(self, script: str) -> str:
+        code, output = self.run(script)
         if code != 0:
             raise Failed(f"`{script}` exited {code}:\n{output}")
         return output

@@ -1,59 +1,59 @@
 """An application's database, whose owner is not a superuser."""
 
-from typing import Any
+import itertools
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from tests.e2e.support.postgres import Postgres
 
-from .schema import Schema, Table
+from .dump import definitions_in
+from .ledger import Row
+from .schema import Table
 
-_COLUMNS = (
-    "SELECT column_name, data_type, is_nullable = 'YES' FROM information_schema.columns WHERE table_schema = 'public' AND table_name = %s"
-)
-_CONSTRAINTS = """SELECT contype::text, attname FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = conkey[1]
-    WHERE conrelid = to_regclass(%s) AND contype IN ('c', 'f') AND convalidated"""
-_TEMPORARY = """SELECT 'trigger ' || tgname FROM pg_trigger JOIN pg_class ON pg_class.oid = tgrelid
-    WHERE NOT tgisinternal AND relnamespace = 'public'::regnamespace
-    UNION ALL SELECT 'view ' || viewname FROM pg_views WHERE schemaname = 'public'
-    UNION ALL SELECT 'invalid index ' || indexrelid::regclass FROM pg_index WHERE NOT indisvalid"""
+_LOCK_TIMEOUT = "5s"  # ten times as long as Syzygy lets a statement queue behind it
+_DJANGO_RECORDS = "django_migrations|syzygy_(begun_removals|kept_defaults|postponed_operations|row_cursors|steps)"
+_BOOKKEEPING = ("--exclude-schema=syzygy*", f"--exclude-table=({_DJANGO_RECORDS})(_id_seq|)")
+_numbers = itertools.count(1)
 
 
 class Database:
-    def __init__(self, server: Postgres, name: str) -> None:
+    def __init__(self, server: Postgres) -> None:
+        self._server = server
+        name = self._name = f"shop{next(_numbers)}"
         self.url = f"postgresql://{name}@127.0.0.1:{server.port}/{name}"
+        self.application_url = self.url.replace("@", "_app@")  # has the lock timeout, which migrations must not inherit
         server.create_database(name)
         self._connection = server.connect(name)
         self.major_version = self._connection.info.server_version // 10000
-        self._connection.execute(f"CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name}")
+        self._connection.execute(f"""
+            CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name};
+            CREATE ROLE {name}_app LOGIN IN ROLE {name}; ALTER ROLE {name}_app SET lock_timeout = '{_LOCK_TIMEOUT}';
+            ALTER DATABASE {name} SET TimeZone = UTC; SET TimeZone = UTC""")
 
-    def rows(self, table: Table) -> list[dict[str, Any]]:
-        return [row for (row,) in self._connection.execute(f"SELECT to_jsonb(t) FROM {table.name} t")]
+    def load(self, table: Table, rows: list[Row]) -> None:
+        with self._connection.cursor().copy(f"COPY {table.name} ({', '.join(rows[0])}) FROM STDIN") as copy:
+            for row in rows:
+                copy.write_row(list(row.values()))
+        self._connection.execute(f"SELECT setval(pg_get_serial_sequence('{table.name}', 'id'), max(id)) FROM {table.name}")
+        self._connection.execute(f"ANALYZE {table.name}")
 
-    def differences(self, schema: Schema) -> list[str]:
-        """Empty if the tables are those of the models, and nothing temporary is left."""
-        views = {f"view {table.name}" for table in schema.values() if table.query}
-        found = [f"{name} remains" for (name,) in self._connection.execute(_TEMPORARY) if name not in views]
-        for table in schema.values():
-            actual, expected = self._describe(table), _describe(table)
-            found += [f"{table.name} lacks {one}" for one in expected - actual] + [f"{table.name} has {one}" for one in actual - expected]
-        return found
+    def rows(self, table: Table) -> list[Row]:
+        return self._connection.execute(f"SELECT coalesce(json_agg(t), '[]') FROM {table.name} t").fetchone()[0]
+
+    def definitions(self) -> set[str]:
+        command = [Postgres.program("pg_dump"), "--schema-only", "--no-owner", *_BOOKKEEPING, self.url]
+        return definitions_in(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout)
+
+    @contextmanager
+    def locking(self, table: Table, row_id: int) -> Iterator[None]:
+        with self._server.connect(self._name) as connection, connection.transaction():
+            connection.execute(f"SELECT FROM {table.name} WHERE id = %s FOR UPDATE", [row_id])
+            yield
+
+    def blocked_requests(self) -> int:
+        query = "SELECT count(*) FROM pg_stat_activity WHERE usename = %s AND wait_event_type = 'Lock'"
+        return self._connection.execute(query, [f"{self._name}_app"]).fetchone()[0]
 
     def close(self) -> None:
         self._connection.close()
-
-    def _describe(self, table: Table) -> set[tuple[Any, ...]]:
-        columns = {_column(*row) for row in self._connection.execute(_COLUMNS, [table.name])}
-        return columns | set(self._connection.execute(_CONSTRAINTS, [table.name]))
-
-
-def _describe(table: Table) -> set[tuple[Any, ...]]:
-    return {
-        _column("id", table.id_type, bool(table.query)),
-        *(_column(one.name, one.type, one.null) for one in table.columns),
-        *(("f", one.name) for one in table.columns if one.references),
-        *(("c", name) for name in table.non_negative),
-    }
-
-
-def _column(name: str, type_name: str, null: bool) -> tuple[str, str, str]:
-    """Frameworks differ in their types for strings and enums, and only integers change their type."""
-    return name, type_name if type_name in ("integer", "bigint") else "", "NULL" if null else "NOT NULL"

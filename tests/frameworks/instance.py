@@ -7,6 +7,7 @@ import select
 import signal
 import subprocess
 import tempfile
+import threading
 from typing import Any
 
 from tests.e2e.support.processes import BOUND
@@ -22,6 +23,7 @@ class RequestFailed(Exception):
 class Instance:
     def __init__(self, command: list[str], checkout: Checkout, schema: Schema) -> None:
         self.schema = schema
+        self.busy = threading.Lock()  # the caller of request() holds it
         self.release = checkout.root.name
         self._log = tempfile.TemporaryFile("w+")
         self._temporary = tempfile.TemporaryDirectory()  # Django's processes count as one instance if they share this

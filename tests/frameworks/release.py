@@ -21,6 +21,7 @@ class Migration:
 class Release:
     migrations: Sequence[Migration] = ()
     code: Sequence[Operation] = ()  # changes to the models that need no migration
+    edit: str = ""  # a shell script that changes other files
     answers: Sequence[str] = ()  # flags of split, or "ignore RULE"; each is given only after a question has offered it
     deploy_answer: str = ""  # a flag of the pre-deploy command, likewise
     hotfix: "Release | None" = None  # of the previous release; the second region deploys it while the first has this one
@@ -29,6 +30,10 @@ class Release:
     existing: dict[str, Any] = field(default_factory=dict)  # the value of a new column in earlier rows
     omitted: dict[str, set[Any]] = field(default_factory=dict)  # the possible values after an insert that gives none
     replaced: dict[str, tuple[Any, Any]] = field(default_factory=dict)  # the first value becomes the second by the end
+
+    @property
+    def changes_rows(self) -> bool:
+        return any(migration.has(DataChange) for migration in self.migrations)
 
     def after(self, schema: Schema) -> Schema:
         return changed(schema, [*(operation for one in self.migrations for operation in one.operations), *self.code])
@@ -52,3 +57,7 @@ class Change:
     detour: Detour | None = None
     rolls_back: bool = False
     only: str = ""  # a framework
+    races_on: str = ""  # the fact that the requests of races.py write; such a change has no control
+
+    def runs_in(self, framework: str, with_syzygy: bool) -> bool:
+        return self.only in ("", framework) and (with_syzygy or not self.races_on)

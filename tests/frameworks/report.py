@@ -1,85 +1,122 @@
-"""Keeps the latest result of each cell in results/, and generates the tables of docs/frameworks.md from them."""
+"""Generates the results in docs/frameworks.md from the recorded run."""
 
-import json
+import textwrap
+from collections import defaultdict
+from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
+from . import planted
 from .changes import CHANGES, Change
+from .limits import LIMITS
 from .projects import PROJECTS
+from .results import MODES, Result, recorded
 
-MODES = ("syzygy", "control")
 PAGE = Path(__file__).parents[2] / "docs" / "frameworks.md"
-_RESULTS = Path(__file__).with_name("results")
-_GENERATED = "<!-- tests/frameworks generates the rest of this page. -->\n"
-
-Result = dict[str, Any]
-
-
-def record(framework: str, mode: str, versions: Result, cells: dict[str, Result]) -> None:
-    """Writes the versions on the first line, and then one line for each cell."""
-    cells = recorded(mode).get(framework, {}).get("cells", {}) | cells
-    lines = [versions, *({"change": one.name, **cells[one.name]} for one in CHANGES if one.name in cells)]
-    (_RESULTS / f"{framework}.{mode}.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-    PAGE.write_text(page())
-
-
-def recorded(mode: str) -> dict[str, Result]:
-    results = {}
-    for framework in PROJECTS:
-        if (path := _RESULTS / f"{framework}.{mode}.jsonl").exists():
-            versions, *cells = map(json.loads, path.read_text().splitlines())
-            results[framework] = {**versions, "cells": {cell["change"]: cell for cell in cells}}
-    return results
+_BEGIN = "<!-- tests/frameworks generates the results. -->\n"
+_END = "\n<!-- End of the results. -->\n"
+_WIDTH = 160
+_HARMS = {"failed": "failed request", "lost": "lost value", "wrong": "wrong read", "mistyped": "wrong type"}
+_ACCEPTED = {
+    "failed": "Prepared statements fail until they are prepared again. The author [accepted that](recipes.md#change-a-type).",
+    "mistyped": "New code reads numbers until the swap, and strings afterwards. The author [chose that](split.md#changing-a-type).",
+}
 
 
 def page() -> str:
-    staged, control = map(recorded, MODES)
+    staged, control, faults = map(recorded, MODES)
     sections = [
-        "## With Syzygy",
+        textwrap.fill(_headline(staged, control), _WIDTH, break_on_hyphens=False),
         _totals(staged),
-        "Each change has the usual result in every framework, with these exceptions:",
-        _table(["Change", "Usual result", "Exceptions"], [_summary(change, staged) for change in CHANGES]),
+        "## Exceptions",
+        _table(["Change", "Frameworks", "What happens"], [row for change in CHANGES for row in _exceptions(change, staged)]),
+        "## Each change",
+        '"Asks" means that the author had to answer a question. Any other remark is what Syzygy advised when it refused the change as written.',
+        _table(["Change", "Usual result", "Other results"], [_summary(change, staged) for change in CHANGES]),
         "## With the framework's own command",
         _totals(control),
+        "## Planted faults",
+        "To show that the suite can fail, the run also spoils Syzygy's work in the Rails application.",
+        _table(["Fault", "Noticed as"], [_fault(fault, faults[planted.FRAMEWORK]["cells"][fault.name]) for fault in planted.FAULTS]),
     ]
-    return PAGE.read_text().partition(_GENERATED)[0] + _GENERATED + "".join(f"\n{section}\n" for section in sections)
+    text = PAGE.read_text()
+    return text.partition(_BEGIN)[0] + _BEGIN + "".join(f"\n{section}\n" for section in sections) + _END + text.partition(_END)[2]
+
+
+def _headline(staged: dict[str, Result], control: dict[str, Result]) -> str:
+    cells, controls = ([cell for result in results.values() for cell in result["cells"].values()] for results in (staged, control))
+    run = next(iter(staged.values()))
+    return (
+        f"With running applications of {len(staged)} frameworks, **{sum(map(_is_clean, cells))} of {len(cells)} changes shipped cleanly**. "
+        f"The others are listed as [exceptions](#exceptions). The {_sum(cells, 'requests')} requests had {_harm(cells) or 'no failure'}. "
+        f"With each framework's own command, {sum(map(_is_clean, controls))} of {len(controls)} changes were clean. "
+        f"All figures are from one run of `./dev check frameworks`, at commit {run['commit']} with seed {run['seed']}, "
+        f"on PostgreSQL {run['postgresql']} and {run['cores']} cores. See also [what the suite omits](#what-the-suite-does-not-exercise)."
+    )
+
+
+def _is_clean(cell: Result) -> bool:
+    """Stricter than to pass, which allows what the author has accepted."""
+    return cell["passed"] and not _harm([cell])
+
+
+def _harm(cells: list[Result]) -> str:
+    counts = {noun: sum(cell[count] for cell in cells) for count, noun in _HARMS.items()}
+    return ", ".join(f"{count:,} {noun}{'' if count == 1 else 's'}" for noun, count in counts.items() if count)
+
+
+def _cells_of(change: Change, results: dict[str, Result]) -> dict[str, Result]:
+    """By the framework's title."""
+    return {PROJECTS[name].title: result["cells"][change.name] for name, result in results.items() if change.name in result["cells"]}
+
+
+def _exceptions(change: Change, results: dict[str, Result]) -> list[list[str]]:
+    frameworks = defaultdict(list)
+    for title, cell in _cells_of(change, results).items():
+        for explanation in _explanations(cell):
+            frameworks[explanation].append(title)
+    return [[change.title, ", ".join(titles), explanation] for explanation, titles in frameworks.items()]
+
+
+def _explanations(cell: Result) -> list[str]:
+    if not cell["passed"] and not cell["limit"]:
+        return [f"**Unexplained:** {_symptoms(cell)}."]
+    return [*(_ACCEPTED[count] for count in cell["accepted"]), *([LIMITS[cell["limit"]].explanation] if cell["limit"] else [])]
+
+
+def _symptoms(cell: Result) -> str:
+    return ", ".join(filter(None, [_harm([cell]), "a different schema" if cell["schema"] else "", "" if cell["finished"] else "a stop"]))
+
+
+def _fault(fault: planted.Fault, cell: Result) -> list[str]:
+    return [fault.title, _symptoms(cell).capitalize() if cell["noticed"] else "**Not noticed**"]
 
 
 def _summary(change: Change, results: dict[str, Result]) -> list[str]:
     """The change's title, its most common outcome, and the frameworks that have another."""
-    frameworks: dict[str, list[str]] = {}
-    for name, result in results.items():
-        if change.only in ("", name):
-            frameworks.setdefault(_outcome(result["cells"].get(change.name)), []).append(PROJECTS[name].title)
-    usual = max(frameworks, key=lambda outcome: len(frameworks[outcome]), default=_outcome(None))
-    exceptions = [f"{', '.join(titles)}: {outcome}." for outcome, titles in frameworks.items() if outcome != usual]
-    title = f"{change.title} ({PROJECTS[change.only].title} only)" if change.only else change.title
-    return [title, usual, " ".join(exceptions)]
+    frameworks = defaultdict(list)
+    for title, cell in _cells_of(change, results).items():
+        frameworks[_outcome(cell)].append(title)
+    usual = max(frameworks, key=lambda outcome: len(frameworks[outcome]), default="Not run")
+    others = [f"{', '.join(titles)}: {outcome}." for outcome, titles in frameworks.items() if outcome != usual]
+    return [f"{change.title} ({PROJECTS[change.only].title} only)" if change.only else change.title, usual, " ".join(others)]
 
 
-def _outcome(cell: Result | None) -> str:
-    if cell is None:
-        return "Not run"
-    if not cell["finished"]:
-        return "**Stops**"
-    if not cell["passed"]:
-        return "**" + ", ".join(f"{cell[count]} {count}" for count in ("failed", "lost", "wrong") if cell[count]) + "**"
-    detour = cell["detour"]
-    notes = [detour[:1].lower() + detour[1:], "asks" if cell["answers"] else "", f"{cell['failed']} announced" if cell["failed"] else ""]
-    return ", ".join(filter(None, ["Passes", *notes]))
+def _outcome(cell: Result) -> str:
+    detours = [title[0].lower() + title[1:] for title in cell["detours"]]
+    return ", ".join(["Clean" if _is_clean(cell) else "**Exception**", *detours, *(["asks"] if cell["answers"] else [])])
 
 
 def _totals(results: dict[str, Result]) -> str:
     rows = []
     for result in results.values():
         cells = result["cells"].values()
-        passed, *counts = (
-            f"{sum(cell[count] for cell in cells):,}" for count in ("passed", "requests", "failed", "writes", "lost", "wrong")
-        )
-        rows.append([result["version"], str(result["postgresql"]), f"{passed} of {len(cells)}", *counts])
-    return _table(
-        ["Framework", "PostgreSQL", "Changes that pass", "Requests", "Failed", "Acknowledged writes", "Lost", "Wrong reads"], rows
-    )
+        counts = [_sum(cells, count) for count in ("requests", "failed", "writes", "lost", "wrong", "mistyped")]
+        rows.append([result["version"], f"{sum(map(_is_clean, cells))} of {len(cells)}", *counts])
+    return _table(["Framework", "Clean changes", "Requests", "Failed", "Writes", "Lost values", "Wrong reads", "Wrong types"], rows)
+
+
+def _sum(cells: Iterable[Result], count: str) -> str:
+    return f"{sum(cell[count] for cell in cells):,}"
 
 
 def _table(header: list[str], rows: list[list[str]]) -> str:

@@ -4,11 +4,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
+UPSERT_KEY = "code"  # a unique column of each entity's first table
+
 
 @dataclass(frozen=True)
 class Column:
     name: str
-    type: str  # text, integer, bigint, numeric, boolean, jsonb, hstore, or enum, whose type is named after the column
+    type: str  # text, integer, bigint, numeric, boolean, jsonb, hstore, version, timestamp, or enum, whose type is named after the column
     null: bool = False
     default: str | None = None
     labels: tuple[str, ...] = ()  # of an enum
@@ -24,6 +26,11 @@ class Column:
     def fact(self) -> str:
         return self.holds or self.name
 
+    @property
+    def is_automatic(self) -> bool:
+        """Whether the application advances it with each update: the row's version, and the time of its last change."""
+        return self.type in ("version", "timestamp")
+
 
 @dataclass(frozen=True)
 class Table:
@@ -37,13 +44,25 @@ class Table:
     indexed: tuple[str, ...] = ()
     non_negative: tuple[str, ...] = ()
     query: str = ""  # of a view, which the code only reads; creating it again replaces it
+    renamed_from: str = ""
 
     def column(self, name: str) -> Column:
         return next(column for column in self.columns if column.name == name)
 
     @property
     def values(self) -> list[Column]:
-        return [column for column in self.columns if column.name != self.key]
+        """The columns that requests assign."""
+        return [column for column in self.columns if column.name != self.key and not column.is_automatic]
+
+    @property
+    def automatic(self) -> dict[str, Column]:
+        """By type."""
+        return {column.type: column for column in self.columns if column.is_automatic}
+
+    @property
+    def unique_name(self) -> str:
+        """As PostgreSQL chooses it."""
+        return "_".join([self.renamed_from or self.name, *self.unique, "key"])
 
     @property
     def enums(self) -> list[Column]:
@@ -135,10 +154,27 @@ class Sql:
 
 
 @dataclass(frozen=True)
+class Expression:
+    sql: str
+    django: str
+
+
+@dataclass(frozen=True)
+class Fill:
+    """An UPDATE of one column, which each project writes with its query builder, if its migrations usually have one."""
+
+    table: str
+    column: str
+    value: Expression | int | bool
+    only_nulls: bool = False
+
+
+@dataclass(frozen=True)
 class Program:
     """A data migration in the framework's language."""
 
     text: str
+    is_atomic: bool = True
 
 
 @dataclass(frozen=True)
@@ -150,11 +186,10 @@ class Loop:
     old: str
     new: str
     locks_batches: bool = False  # as Syzygy advises; otherwise as the framework's manual shows
-    batch_rows: int = 3  # where the author chooses the size
-    row_seconds: float = 0.03  # a pause before each save, which stands for a large table, so that requests arrive meanwhile
+    batch_rows: int = 50  # where the author chooses the size
 
 
-DataChange = Sql | Program | Loop
+DataChange = Sql | Fill | Program | Loop
 Operation = CreateTable | RenameTable | WidenKey | AddColumn | _OnColumn | DataChange
 
 
@@ -171,7 +206,7 @@ def changed(schema: Schema, operations: Iterable[Operation]) -> Schema:
 def _changed_table(table: Table, operation: Operation) -> Table:
     match operation:
         case RenameTable(_, name, model):
-            return replace(table, name=name, model=model)
+            return replace(table, name=name, model=model, renamed_from=table.name)
         case WidenKey():
             return replace(table, id_type="bigint")
         case AddColumn(_, column):

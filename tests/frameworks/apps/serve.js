@@ -3,12 +3,19 @@ const readline = require("node:readline");
 
 const reply = (message) => console.log(JSON.stringify(message, (_, value) => (typeof value === "bigint" ? Number(value) : value)));
 
-// `table` has the methods insert (which returns the ID), read, update (which returns whether the row exists) and delete.
-async function perform(table, { action, key, values }, id) {
+const loaded = new Map();
+
+// `table` has the methods insert and upsert (which return the ID), read, save and delete.
+async function perform(table, { action, model, key, values, locks }, id) {
   const where = id === undefined ? {} : { [key]: Number(id) };
   if (action === "read" || action === "delete") return (await table[action](where)) ?? null;
-  if (action === "update" && (await table.update(where, values))) return id;
-  return table.insert({ ...where, ...values });
+  if (action === "upsert") return table.upsert(key, values);
+  if (action === "load") return loaded.set(model + id, await table.read(where)).size;
+  const row = action === "update" && (loaded.get(model + id) ?? (await table.read(where, locks)));
+  if (!row) return table.insert({ ...where, ...values });
+  loaded.delete(model + id);
+  await table.save(row, values);
+  return id;
 }
 
 module.exports = async function serve({ title, library, transaction, table }) {

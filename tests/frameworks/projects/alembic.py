@@ -21,6 +21,10 @@ _TYPES = {
     "boolean": "sa.Boolean",
     "jsonb": "JSONB",
 }
+_AUTOMATIC = {
+    "version": "sa.Integer, nullable=False, server_default='0'",
+    "timestamp": "sa.DateTime(timezone=True), nullable=False, server_default=sa.func.now(), onupdate=sa.func.now()",
+}
 _LOOP = """batch = op.get_bind()
 for row in batch.execute(sa.text("SELECT * FROM {loop.table}")).all():
     {change}"""
@@ -49,6 +53,8 @@ class Alembic(CapturedProject):
         for table in schema.values():
             text += f"\nclass {table.model}(Base):\n    __tablename__ = '{table.name}'\n"
             text += "".join(f"    {name} = {column}\n" for name, column in _columns(table).items())
+            if version := table.automatic.get("version"):
+                text += f"    __mapper_args__ = {{'version_id_col': {version.name}}}\n"
         self.checkout.write("models.py", text)
 
     def write_migration(self, migration: Migration, schema: s.Schema) -> None:
@@ -93,8 +99,8 @@ def _statement(operation: s.Operation) -> str:
 def _loop(loop: s.Loop) -> str:
     update = f"sa.text('UPDATE {loop.table} SET {loop.column} = :value WHERE id = :id')"
     value = f"{loop.new!r} if row.{loop.column} == {loop.old!r} else row.{loop.column}"
-    change = f"time.sleep({loop.row_seconds}); batch.execute({update}, dict(id=row.id, value={value}))"
-    return "import time\n" + (_LOCKED_LOOP if loop.locks_batches else _LOOP).format(loop=loop, change=change)
+    change = f"batch.execute({update}, dict(id=row.id, value={value}))"
+    return (_LOCKED_LOOP if loop.locks_batches else _LOOP).format(loop=loop, change=change)
 
 
 def _columns(table: s.Table) -> dict[str, str]:
@@ -102,6 +108,8 @@ def _columns(table: s.Table) -> dict[str, str]:
 
 
 def _column(column: s.Column) -> str:
+    if column.is_automatic:
+        return f"sa.Column('{column.name}', {_AUTOMATIC[column.type]})"
     kind = f"sa.Enum(*{column.labels}, name='{column.name}')" if column.labels else _TYPES[column.type]
     key = f", sa.ForeignKey('{column.references}.id', ondelete='CASCADE')" if column.references else ""
     return f"sa.Column('{column.name}', {kind}{key}, nullable={column.null}, server_default={column.default!r})"

@@ -4,16 +4,19 @@ import compileall
 import os
 import re
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 from tests.e2e.django.fork_server import PRELOADED
 from tests.e2e.support.daemon import Daemon
 
 from .. import schema as s
+from ..checkout import Checkout
 from ..preload import preloaded
 from ..questions import Refused, subject_of
-from ..release import Migration, Release
+from ..release import Detour, Migration, Release
 from ..terminal import converse
+from . import sql
 from .project import Project
 
 _CLIENT = os.environ.get("SYZYGY_TEST_CLIENT") or str(Path(__file__).parents[3] / "client" / "python")
@@ -27,12 +30,12 @@ _FIELDS = {
     "numeric": "DecimalField(max_digits=12, decimal_places=2, ",
     "boolean": "BooleanField(",
     "jsonb": "JSONField(",
+    "version": "IntegerField(default=0",
+    "timestamp": "DateTimeField(auto_now=True",
 }
-_LOOP = """import time
-from syzygy_client.operations import ForEachRow
+_LOOP = """from syzygy_client.operations import ForEachRow
 
 def change(apps, row):
-    time.sleep({loop.row_seconds})
     if row.{loop.column} == {loop.old!r}:
         row.{loop.column} = {loop.new!r}
     row.save()
@@ -47,6 +50,7 @@ def change_all(apps, schema_editor):
 class Django(Project):
     name = "django"
     title = "Django"
+    inspects_schema = True
     migrate = f"{_MANAGE} migrate --settings settings"
     pre_deploy = f"{_MANAGE} migrate --pre-deploy"
     deployed = f"{_MANAGE} migrate --deployed"
@@ -98,6 +102,17 @@ class Django(Project):
             raise Refused(output)
         return self._given
 
+    def detour(self, release: Release) -> Detour | None:
+        if not any(migration.has(s.Fill) for migration in release.migrations):
+            return None
+        return Detour("Fill in SQL", "RunSQL", [replace(release, migrations=[_with_sql(migration) for migration in release.migrations])])
+
+    def create_schema(self, image: Checkout) -> None:
+        """From the models, because Syzygy has written the migrations."""
+        image.must(f"""
+            psql -X "$DATABASE_URL" -c 'DROP OWNED BY CURRENT_USER'
+            {_MANAGE} migrate --run-syncdb --settings settings_without_migrations""")
+
     def _generate(self, name: str) -> None:
         replies = {r"\[y/N\] $": "y\n", r"Rename the column.*\s+Select an option: $": "2\n", r"Select an option: $": "1\n"}
         for answer in self._answers:
@@ -124,6 +139,18 @@ class Django(Project):
             command += f" {answer}" if subject_of(answer) in ("--reverse", "--stage") else f" --flag={answer.replace(' ', '=', 1)}"
 
 
+def _with_sql(migration: Migration) -> Migration:
+    operations = [s.Sql(sql.statement(operation)) if isinstance(operation, s.Fill) else operation for operation in migration.operations]
+    return Migration(*operations, marker=migration.marker)
+
+
+def _fill_function(fill: s.Fill, schema: s.Schema) -> str:
+    condition = f".filter({fill.column}__isnull=True)" if fill.only_nulls else ""
+    value = fill.value.django if isinstance(fill.value, s.Expression) else fill.value
+    rows = f"apps.get_model('shop', '{schema[fill.table].model}').objects{condition}"
+    return f"def fill_{fill.column}(apps, schema_editor):\n    {rows}.update({fill.column}={value})\n\n\n"
+
+
 def _completed(head: str, migration: Migration, schema: s.Schema) -> str:
     """`head` is the migration's file up to its operations."""
     match migration.operations:
@@ -133,6 +160,8 @@ def _completed(head: str, migration: Migration, schema: s.Schema) -> str:
             body = f"    atomic = {not loop.locks_batches}\n    operations = [{call}, migrations.RunPython.noop)]\n"
             return _LOOP.format(loop=loop, model=model) + head + body
     operations = "".join(f"        migrations.{_operation(one, schema)},\n" for one in migration.operations)
+    functions = "".join(_fill_function(operation, schema) for operation in migration.operations if isinstance(operation, s.Fill))
+    head = head.replace("class Migration", f"{functions}class Migration")
     return f"{head}    operations = [\n{operations}    ]\n"
 
 
@@ -151,7 +180,7 @@ def _options(table: s.Table) -> dict[str, str]:
     indexes = [f"models.Index(fields=['{one}'], name='{table.name}_{one}')" for one in table.indexed]
     constraints = [f"models.CheckConstraint(condition=models.Q({one}__gte=0), name='{one}_check')" for one in table.non_negative]
     if table.unique:
-        constraints.append(f"models.UniqueConstraint(fields={table.unique}, name='{table.name}_key')")
+        constraints.append(f"models.UniqueConstraint(fields={table.unique}, name='{table.unique_name}')")
     return {"db_table": repr(table.name), "indexes": f"[{', '.join(indexes)}]", "constraints": f"[{', '.join(constraints)}]"}
 
 
@@ -174,6 +203,8 @@ def _operation(operation: s.Operation, schema: s.Schema) -> str:
             return f"AlterField('{schema[table].model}', '{column}', {_field(schema[table].column(column), schema)})"
         case s.DropColumn(table, column):
             return f"RemoveField('{schema[table].model}', '{column}')"
+        case s.Fill(_, column):
+            return f"RunPython(fill_{column}, migrations.RunPython.noop)"
         case s.Sql(text):
             return f"RunSQL({text!r}, migrations.RunSQL.noop)"
         case s.Program(text):

@@ -10,6 +10,11 @@ from .node import NodeProject
 
 _ARROW_DOWN = "\x1b[B"
 _KEYS = {"integer": "pg.serial()", "bigint": "pg.bigserial({ mode: 'number' })"}
+_TYPES = {
+    "bigint": "pg.bigint({ mode: 'number' })",
+    "version": "pg.integer().default(0)",
+    "timestamp": "pg.timestamp().defaultNow().$onUpdate(() => new Date())",
+}
 
 
 class Drizzle(NodeProject):
@@ -29,7 +34,7 @@ class Drizzle(NodeProject):
 
     def write_migration(self, migration: Migration, schema: s.Schema) -> None:
         name = f"change{self.number}"
-        custom = "--custom" if all(isinstance(one, s.Sql) for one in migration.operations) else ""
+        custom = "--custom" if all(isinstance(one, s.DataChange) for one in migration.operations) else ""
         choice = _ARROW_DOWN if migration.has(s.RenameColumn | s.RenameTable) else ""
         converse(self.checkout, f"drizzle-kit generate --name {name} {custom}", {"created or renamed": f"{choice}\r"})
         (path,) = self.checkout.root.glob(f"drizzle/*_{name}.sql")
@@ -42,13 +47,13 @@ def _table(table: s.Table, schema: s.Schema) -> str:
     extras = [f"pg.index().on(t.{name})" for name in table.indexed]
     extras += [f"pg.check('{name}_check', sql`${{t.{name}}} >= 0`)" for name in table.non_negative]
     if table.unique:
-        extras.append(f"pg.unique().on({', '.join(f't.{name}' for name in table.unique)})")
+        extras.append(f"pg.unique('{table.unique_name}').on({', '.join(f't.{name}' for name in table.unique)})")
     return f"exports.{table.model} = pg.pgTable('{table.name}', {{ {', '.join(columns)} }}, (t) => [{', '.join(extras)}]);"
 
 
 def _column(column: s.Column, schema: s.Schema) -> str:
     return (
-        {"enum": f"exports.{column.name}()", "bigint": "pg.bigint({ mode: 'number' })"}.get(column.type, f"pg.{column.type}()")
+        {"enum": f"exports.{column.name}()", **_TYPES}.get(column.type, f"pg.{column.type}()")
         + ("" if column.null else ".notNull()")
         + (f".default('{column.default}')" if column.default else "")
         + (f".references(() => exports.{schema[column.references].model}.id, {{ onDelete: 'cascade' }})" if column.references else "")

@@ -26,7 +26,7 @@ _JAVAC = f"javac -proc:none {' '.join(f'-J{flag}' for flag in _QUICK_START)}"
 _ENTITIES = "src/main/java/shop"
 _MIGRATIONS = "src/main/resources/db/migration"
 _SETTINGS = "src/main/resources/hibernate.properties"
-_PRIMITIVES = {"integer": "int", "bigint": "long"}
+_PRIMITIVES = {"integer": "int", "bigint": "long", "version": "int"}
 _CLASSES = {
     "text": "String",
     "integer": "Integer",
@@ -34,6 +34,13 @@ _CLASSES = {
     "boolean": "Boolean",
     "numeric": "java.math.BigDecimal",
     "jsonb": "java.util.Map<String, String>",
+    "timestamp": "java.time.Instant",
+}
+_MAPPINGS = {
+    "enum": "@Enumerated(EnumType.STRING) @JdbcTypeCode(SqlTypes.NAMED_ENUM) ",
+    "jsonb": "@JdbcTypeCode(SqlTypes.JSON) ",
+    "version": "@Version ",
+    "timestamp": "@org.hibernate.annotations.UpdateTimestamp ",
 }
 _HEADER = (
     "package shop;\n\nimport jakarta.persistence.*;\nimport org.hibernate.annotations.JdbcTypeCode;\nimport org.hibernate.type.SqlTypes;\n"
@@ -43,8 +50,10 @@ _HEADER = (
 class Hibernate(Project):
     name = "hibernate"
     title = "Hibernate"
+    inspects_schema = True
     migrate = f"java {' '.join(_QUICK_START)} Migrate"
     validate = f"{migrate} validate"
+    read_as_strings = ()
 
     def install(self, root: Path) -> dict[str, str]:
         return {"CLASSPATH": f"{_server_jar()}:{tools.hibernate()}"}
@@ -97,8 +106,7 @@ def _entity(table: Table) -> str:
 
 
 def _field(column: Column) -> str:
-    mapping = {"enum": "@Enumerated(EnumType.STRING) @JdbcTypeCode(SqlTypes.NAMED_ENUM) ", "jsonb": "@JdbcTypeCode(SqlTypes.JSON) "}
     java_type = column.name.title() if column.labels else (_CLASSES if column.null else _CLASSES | _PRIMITIVES)[column.type]
     required = "" if column.null else "@Column(nullable = false) "
     initial = f' = "{column.default}"' if column.default else ""
-    return f"{mapping.get(column.type, '')}{required}public {java_type} {column.name}{initial};"
+    return f"{_MAPPINGS.get(column.type, '')}{required}public {java_type} {column.name}{initial};"

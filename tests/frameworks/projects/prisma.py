@@ -18,7 +18,16 @@ from .project import compile_models
 _E2E = shlex.quote(str(Path(__file__).parents[2] / "e2e"))
 _SCHEMA = "prisma/schema.prisma"
 _HEADER = 'generator client {\n  provider = "prisma-client-js"\n  output = "../client"\n}\ndatasource db {\n  provider = "postgresql"\n}\n'
-_TYPES = {"text": "String", "integer": "Int", "bigint": "BigInt", "numeric": "Decimal", "boolean": "Boolean", "jsonb": "Json"}
+_TYPES = {
+    "text": "String",
+    "integer": "Int",
+    "bigint": "BigInt",
+    "numeric": "Decimal",
+    "boolean": "Boolean",
+    "jsonb": "Json",
+    "version": "Int @default(0)",
+    "timestamp": "DateTime @updatedAt",
+}
 _NODE = "node --liftoff-only"  # these processes end before optimised WebAssembly would repay its compilation
 _GENERATE = f"CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=/bin/true {_NODE} node_modules/.bin/prisma generate --no-hints"
 

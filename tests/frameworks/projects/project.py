@@ -11,7 +11,7 @@ from tests.e2e.support.processes import ScratchDirectory
 
 from .. import questions
 from ..checkout import Checkout
-from ..release import Migration, Release
+from ..release import Detour, Migration, Release
 from ..schema import Schema, changed
 
 APPS = Path(__file__).parents[1] / "apps"
@@ -25,6 +25,8 @@ class Project:
     pre_deploy = "syzygy migrate --pre-deploy"
     deployed = "syzygy migrate --post-deploy --deployed"
     wrapper: tuple[str, ...] = ("syzygy", "run", "--")
+    inspects_schema = False  # whether a process reads the catalog or the history once, so that the time of its start matters
+    read_as_strings: tuple[str, ...] = ("numeric",)  # the types of number that the application's replies have as strings
 
     def __init__(self, checkout: Checkout) -> None:
         shutil.copytree(APPS / self.name, checkout.root)
@@ -46,6 +48,8 @@ class Project:
         raise NotImplementedError
 
     def write(self, release: Release, schema: Schema) -> None:
+        if release.edit:
+            self.checkout.must(release.edit)
         for migration in release.migrations:
             self.number += 1
             schema = changed(schema, migration.operations)
@@ -66,6 +70,14 @@ class Project:
         answers = questions.split(self.checkout, release.answers)
         self.checkout.must("syzygy check")
         return answers
+
+    def detour(self, release: Release) -> Detour | None:
+        """What this framework's users may be advised to do instead of any release."""
+        return None
+
+    def create_schema(self, image: Checkout) -> None:
+        """Without Syzygy, in a database that has no rows, but may have an earlier release's schema."""
+        image.must(self.migrate)
 
     def build(self, directory: Path) -> Checkout:
         """The release as it is deployed."""

@@ -10,15 +10,17 @@ from .. import schema as s
 from ..checkout import Checkout
 from ..preload import preloaded
 from ..release import Migration
+from . import sql
 from .project import CapturedProject
 
 _LIBRARIES = str(Path(__file__).parents[1] / "preload" / "rails.rb")
-_TYPES = {"text": "string", "numeric": "decimal"}
+_TYPES = {"text": "string", "numeric": "decimal", "version": "integer, default: 0", "timestamp": "datetime"}
 
 
 class Rails(CapturedProject):
     name = "rails"
     title = "Rails"
+    inspects_schema = True
     migrate = "bin/rails db:migrate"
     history_tables = "schema_migrations"
 
@@ -40,14 +42,20 @@ class Rails(CapturedProject):
             self.checkout.write(f"app/models/{table.model.lower()}.rb", f"class {table.model} < ActiveRecord::Base\n{''.join(body)}end")
 
     def write_migration(self, migration: Migration, schema: s.Schema) -> None:
-        body = textwrap.indent("\n".join(map(_statement, migration.operations)), "    ")
-        commits = any(isinstance(operation, s.Loop) and operation.locks_batches for operation in migration.operations)
-        mode = "  disable_ddl_transaction!\n" if commits else ""
+        body = textwrap.indent("\n".join(_statement(operation, schema) for operation in migration.operations), "    ")
+        mode = "  disable_ddl_transaction!\n" if any(map(_commits, migration.operations)) else ""
         text = f"class Change{self.number} < ActiveRecord::Migration[7.2]\n{mode}  def up\n{body}\n  end\nend"
         self.checkout.write(f"db/migrate/2025010100{self.number:02}00_change{self.number}.rb", text)
 
 
-def _statement(operation: s.Operation) -> str:
+def _commits(operation: s.Operation) -> bool:
+    match operation:
+        case s.Loop(locks_batches=True) | s.Program(is_atomic=False):
+            return True
+    return False
+
+
+def _statement(operation: s.Operation, schema: s.Schema) -> str:
     match operation:
         case s.CreateTable(table):
             return _create_table(table)
@@ -62,7 +70,7 @@ def _statement(operation: s.Operation) -> str:
         case s.RenameColumn(table, column, name):
             return f"rename_column :{table}, :{column}, :{name}"
         case s.SetNotNull(table, column):
-            return f"change_column_null :{table}, :{column}, false"
+            return f"change_column :{table}, {_definition(schema[table].column(column))}"
         case s.SetDefault(table, column, value):
             return f"change_column_default :{table}, :{column}, '{value}'"
         case s.Widen(table, column):
@@ -75,6 +83,8 @@ def _statement(operation: s.Operation) -> str:
             return f"add_check_constraint :{table}, '{column} >= 0'"
         case s.AddForeignKey(table, _, parent):
             return f"add_foreign_key :{table}, :{parent}, on_delete: :cascade"
+        case s.Fill():
+            return _fill(operation, schema[operation.table].model)
         case s.Sql(text):
             return f'execute "{text}"'
         case s.Loop():
@@ -84,9 +94,16 @@ def _statement(operation: s.Operation) -> str:
     raise ValueError(f"no Ruby for {operation}")
 
 
+def _fill(fill: s.Fill, model: str) -> str:
+    rows = f"{model}.where({fill.column}: nil)" if fill.only_nulls else model
+    value = sql.expression(fill.value)
+    assignment = f'"{fill.column} = {value}"' if isinstance(fill.value, s.Expression) else f"{fill.column}: {value}"
+    return f"{model}.reset_column_information\n{rows}.update_all({assignment})"
+
+
 def _loop(loop: s.Loop) -> str:
     value = f"row.{loop.column} == '{loop.old}' ? '{loop.new}' : row.{loop.column}"
-    change = f"{{ |row| sleep {loop.row_seconds}; row.update_columns({loop.column}: {value}) }}"
+    change = f"{{ |row| row.update_columns({loop.column}: {value}) }}"
     batches = f"in_batches(of: {loop.batch_rows}) {{ |batch| model.transaction {{ batch.lock.each {change} }} }}"
     rows = batches if loop.locks_batches else f"find_each {change}"
     return f"model = '{loop.table}'.classify.constantize\nmodel.reset_column_information\nmodel.{rows}"

@@ -3,6 +3,8 @@
 from .. import schema as s
 from ..release import Migration
 
+_TYPES = {"version": "integer DEFAULT 0", "timestamp": "timestamptz DEFAULT now()"}
+
 
 def script(migration: Migration, separator: str = "\n") -> str:
     marker = f"-- syzygy:{migration.marker}\n" if migration.marker else ""
@@ -24,9 +26,16 @@ def statement(operation: s.Operation) -> str:
             return f"CREATE INDEX {table}_{column}_idx ON {table} ({column})"
         case s.AddLabel(_, column, label):
             return f"ALTER TYPE {column} ADD VALUE '{label}'"
+        case s.Fill(table, column, value, only_nulls):
+            return f"UPDATE {table} SET {column} = {expression(value)}" + (f" WHERE {column} IS NULL" if only_nulls else "")
         case s.Sql(text):
             return text
     return f"ALTER TABLE {operation.table} {_alteration(operation)}"
+
+
+def expression(value: s.Expression | int | bool) -> str:
+    """Ruby and JavaScript spell these constants as SQL does."""
+    return value.sql if isinstance(value, s.Expression) else str(value).lower()
 
 
 def _alteration(operation: s.Operation) -> str:
@@ -56,7 +65,7 @@ def _alteration(operation: s.Operation) -> str:
 
 def _definition(column: s.Column) -> str:
     return (
-        f"{column.name} {column.name if column.labels else column.type}"
+        f"{column.name} {column.name if column.labels else _TYPES.get(column.type, column.type)}"
         + ("" if column.null else " NOT NULL")
         + (f" DEFAULT '{column.default}'" if column.default else "")
         + (f" REFERENCES {column.references} ON DELETE CASCADE" if column.references else "")

@@ -12,12 +12,15 @@ from . import sql
 from .node import NodeProject
 from .project import CapturedProject
 
+_AUTOMATIC = {"version": {"type": "integer", "version": True}, "timestamp": {"type": "timestamp", "updateDate": True}}
+
 
 class TypeOrm(NodeProject, CapturedProject):
     name = "typeorm"
     title = "TypeORM"
     migrate = "typeorm migration:run -d data-source.js"
     history_tables = "migrations*"
+    read_as_strings = ("numeric", "bigint")
 
     def __init__(self, checkout: Checkout) -> None:
         super().__init__(checkout)
@@ -57,7 +60,7 @@ def _entity(table: s.Table, schema: s.Schema) -> dict[str, Any]:
         "columns": {"id": {"type": table.id_type, "primary": True, "generated": True}, **{one.name: _column(one) for one in table.columns}},
         "indices": [{"columns": [name]} for name in table.indexed],
         "checks": [{"expression": f"{name} >= 0"} for name in table.non_negative],
-        "uniques": [{"name": "_".join([table.name, *table.unique, "key"]), "columns": table.unique}] if table.unique else [],
+        "uniques": [{"name": table.unique_name, "columns": table.unique}] if table.unique else [],
         "foreignKeys": [
             {
                 "name": f"{table.name}_{one.name}_fkey",
@@ -74,4 +77,4 @@ def _entity(table: s.Table, schema: s.Schema) -> dict[str, Any]:
 
 def _column(column: s.Column) -> dict[str, Any]:
     options = {"type": column.type, "nullable": column.null, "default": column.default, "enum": column.labels}
-    return {name: value for name, value in options.items() if value}
+    return {name: value for name, value in options.items() if value} | _AUTOMATIC.get(column.type, {})

@@ -9,6 +9,14 @@ from django.apps import apps
 from django.core.wsgi import get_wsgi_application
 from django.db import transaction
 
+loaded: dict[tuple[type, int], Any] = {}
+
+
+def upsert(model: Any, key: str, values: dict[str, Any]) -> int:
+    dates = [field.name for field in model._meta.fields if getattr(field, "auto_now", False)]
+    (row,) = model.objects.bulk_create([model(**values)], update_conflicts=True, unique_fields=[key], update_fields=[*values, *dates])
+    return row.pk
+
 
 def perform(step: dict[str, Any], row_id: int | None) -> Any:
     model = apps.get_model("shop", step["model"])
@@ -20,9 +28,18 @@ def perform(step: dict[str, Any], row_id: int | None) -> Any:
         return row and {column: getattr(row, name) for column, name in attributes.items()}
     if step["action"] == "delete":
         return rows.get().delete()
-    row = (step["action"] == "update" and rows.select_for_update().first()) or model(**key)
-    for column, value in step["values"].items():
-        setattr(row, attributes[column], value)
+    if step["action"] == "load":
+        return loaded.setdefault((model, row_id), rows.get()).pk
+    values = {attributes[column]: value for column, value in step["values"].items()}
+    if step["action"] == "upsert":
+        return upsert(model, step["key"], values)
+    row = model(**key)
+    if step["action"] == "update":
+        row = loaded.pop((model, row_id), None) or (rows.select_for_update() if step["locks"] else rows).first() or row
+    for name, value in values.items():
+        setattr(row, name, value)
+    if row.pk and "lock_version" in attributes:
+        row.lock_version += 1
     row.save()
     return row.pk
 

@@ -10,7 +10,9 @@ function table(tx, model) {
   return {
     insert: async (values) => (await tx.insert(rows).values(values).returning())[0].id,
     read: async (where) => (await tx.select().from(rows).where(matching(where)))[0],
-    update: async (where, values) => (await tx.update(rows).set(values).where(matching(where))).rowCount,
+    upsert: async (key, set) => (await tx.insert(rows).values(set).onConflictDoUpdate({ target: rows[key], set }).returning())[0].id,
+    save: (row, values) =>
+      tx.update(rows).set(rows.lock_version ? { ...values, lock_version: row.lock_version + 1 } : values).where(eq(rows.id, row.id)),
     delete: async (where) => (await tx.delete(rows).where(matching(where))).rowCount,
   };
 }

@@ -9,7 +9,8 @@ function table(tx, model) {
   return {
     insert: async (data) => (await rows.create({ data })).id,
     read: (where) => rows.findFirst({ where }),
-    update: async (where, data) => (where.id ? rows.update({ where, data }) : (await rows.updateMany({ where, data })).count),
+    upsert: async (key, data) => (await rows.upsert({ where: { [key]: data[key] }, create: data, update: data })).id,
+    save: (row, data) => rows.update({ where: { id: row.id }, data: "lock_version" in row ? { ...data, lock_version: { increment: 1 } } : data }),
     delete: (where) => rows.delete({ where }),
   };
 }

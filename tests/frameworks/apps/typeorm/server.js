@@ -4,11 +4,9 @@ function table(manager, model) {
   const repository = manager.getRepository(model);
   return {
     insert: async (values) => (await repository.save(values)).id,
-    read: (where) => repository.findOneBy(where),
-    update: async (where, values) => {
-      const row = await repository.findOneBy(where);
-      return row && repository.save({ id: row.id, ...values });
-    },
+    upsert: async (key, values) => (await repository.upsert(values, [key])).identifiers[0].id,
+    read: (where, locks) => repository.findOne({ where, lock: locks ? { mode: "pessimistic_write" } : undefined }),
+    save: (row, values) => repository.save(Object.assign(row, values)),
     delete: (where) => repository.delete(where),
   };
 }
