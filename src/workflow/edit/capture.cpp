@@ -8,6 +8,7 @@
 #include "base/join.h"
 #include "base/step_order.h"
 #include "capture/rails.h"
+#include "capture/successor.h"
 #include "migration/source/detect.h"
 #include "migration/source/text.h"
 #include "workflow/check/captured_checks.h"
@@ -108,6 +109,62 @@ std::vector<capture::Mismatch> source_mismatches(capture::Merged if_added,
   return mismatches;
 }
 
+// What `capture --check` would report. Nullopt if the branch has no captured file that it could compare.
+Attempt<std::optional<std::vector<capture::Mismatch>>> compare_unmerged(const Context& context,
+                                                                        const capture::CaptureOptions& options,
+                                                                        const BranchFiles& branch) {
+  const auto is_handwritten = [](const migration::SourceFile& file) { return capture::tool_id_of(file).empty(); };
+  const auto& files = options.listing.files;
+  const auto first = std::ranges::find_if(files, [&](const migration::SourceFile& file) {
+    return branch.added.contains(file.name) && !is_handwritten(file);
+  });
+  if (first == files.end()) return std::nullopt;
+  auto mismatches = capture::check_capture(options, branch.added);
+  // The tool has run without the files that follow, and may need one that was written by hand.
+  if (!mismatches && mismatches.error().reason == "TOOL_FAILED" && std::any_of(first, files.end(), is_handwritten)) {
+    context.reporter.warn("the captured files of this branch were not compared with the tool: " +
+                          mismatches.error().message);
+    return std::nullopt;
+  }
+  return SYZYGY_TRY(from_replay(context, std::move(mismatches)));
+}
+
+// Moves the branch's files for which the tool now sends other SQL from `listing` to `aside`.
+Result<void> set_stale_aside(const Context& context, const std::string& base, const BranchFiles& branch,
+                             const std::vector<capture::Mismatch>& mismatches, migration::Listing& listing,
+                             std::vector<migration::SourceFile>& aside) {
+  for (const capture::Mismatch& mismatch : mismatches) {
+    const auto file =
+        std::ranges::find(listing.files, std::filesystem::path(mismatch.file), &migration::SourceFile::path);
+    if (file == listing.files.end() || !branch.added.contains(file->name)) continue;
+    const auto stale = SYZYGY_TRY(set_aside(context.config, base, branch, {file->name}, listing));
+    if (stale.empty()) return failure(ErrorCode::kFailedPrecondition, mismatch.reason, mismatch.message);
+    aside.insert(aside.begin(), stale.begin(), stale.end());
+    context.reporter.warn(sanitize_line(mismatch.file) +
+                          " differs from what the tool runs now, although its source is unchanged. If the tool runs "
+                          "compiled code, make sure that the build is current");
+  }
+  return {};
+}
+
+// A build that predates a migration must not delete its file, with the author's answers.
+Result<void> check_none_is_missing(const std::vector<migration::SourceFile>& old,
+                                   const std::vector<capture::ChangedSource>& edited,
+                                   const std::vector<capture::CapturedFile>& captured) {
+  for (const migration::SourceFile& file : old) {
+    const std::string id = capture::tool_id_of(file);
+    if (std::ranges::count(captured, id, &capture::CapturedFile::tool_id) > 0 ||
+        std::ranges::count(edited, file.name, &capture::ChangedSource::name) > 0)
+      continue;
+    return failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED",
+                   sanitize_line(file.path.string() + ": the tool did not run migration " + id) +
+                       ". Build the application, and rerun this command. If that migration was removed, delete this "
+                       "file and its steps instead",
+                   {{"file", file.path.string()}});
+  }
+  return {};
+}
+
 }  // namespace
 
 Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& context, const CaptureRequest& args) {
@@ -116,10 +173,11 @@ Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& co
   const auto branch = captured_branch(config, args);
   const std::string base = base_of(config, args).value_or("HEAD");
   std::set<std::string> outdated = overtaken_files(config, base, options.listing);
-  for (const capture::ChangedSource& change : capture::changed_sources(options.listing, options.tool)) {
+  const auto edited = capture::changed_sources(options.listing, options.tool);
+  for (const capture::ChangedSource& change : edited) {
     if (args.replaces_outdated) outdated.insert(change.name);
   }
-  const auto old = SYZYGY_TRY(
+  auto old = SYZYGY_TRY(
       or_exit(kExitPlan, set_aside(config, base, branch.value_or(BranchFiles{}), outdated, options.listing)));
   if (auto changes = capture::changed_sources(options.listing, options.tool); !changes.empty()) {
     const auto mismatches =
@@ -127,14 +185,22 @@ Attempt<std::vector<capture::CapturedFile>> capture_migrations(const Context& co
     const std::string text = join_text(mismatches, "\n", &capture::Mismatch::message);
     return exit_with(kExitPlan, failure(ErrorCode::kFailedPrecondition, "CAPTURE_OUTDATED", text).error());
   }
+  warn_of_missing_initializer(context);
+  // An unchanged source proves little: the tool may have run an older build of it, or a helper may have changed.
+  if (args.replaces_outdated && branch) {
+    const auto mismatches = SYZYGY_TRY(compare_unmerged(context, options, *branch));
+    if (mismatches && mismatches->empty() && old.empty()) return std::vector<capture::CapturedFile>{};
+    if (mismatches)
+      SYZYGY_TRY(or_exit(kExitPlan, set_stale_aside(context, base, *branch, *mismatches, options.listing, old)));
+  }
   auto [files, column_list] = SYZYGY_TRY(from_replay(
       context, args.baseline.empty() ? capture::capture_new(options) : baseline_from(options, args.baseline)));
+  SYZYGY_TRY(or_exit(kExitPlan, check_none_is_missing(old, edited, files)));
   const auto written = old.empty() ? capture::write_new_files(config.dir, files) : replace_captured(config, old, files);
   if (!written)
     return exit_with(written.error().reason == "CAPTURE_OUTDATED" ? kExitPlan : kExitUsage, written.error());
   if (column_list) SYZYGY_TRY(or_exit(kExitUsage, write_column_list(context, *column_list)));
   warn_of_unbound(context, files);
-  warn_of_missing_initializer(context);
   return files;
 }
 

@@ -28,6 +28,8 @@ GITHUB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "github-deploy.yml")
 GITLAB_DEPLOY = os.path.join(ROOT, "deploy", "ci", "gitlab-deploy.yml")
 GITHUB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "github-schema.yml")
 GITLAB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "gitlab-schema.yml")
+GITHUB_CAPTURE = os.path.join(ROOT, "deploy", "ci", "github-capture.yml")
+GITLAB_CAPTURE = os.path.join(ROOT, "deploy", "ci", "gitlab-capture.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
 PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
 CHECKS = os.path.join(ROOT, ".github", "workflows", "checks.yml")
@@ -71,8 +73,8 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
         for schema, paths in (
-            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
-            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA]),
+            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA, GITHUB_CAPTURE, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
+            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA, GITLAB_CAPTURE]),
         ):
             done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
