@@ -3,7 +3,8 @@
 #include <initializer_list>
 #include <string_view>
 
-#include "migration/source/formats.h"
+#include "base/join.h"
+#include "capture/rails_databases.h"
 #include "migration/source/text.h"
 
 namespace syzygy::capture {
@@ -33,29 +34,27 @@ std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
                  .history = {"", "alembic_version", "version_num"}}};
 }
 
-// DATABASE_URL replaces only the primary database, and the plain tasks would migrate the others too.
-bool has_several_databases(const std::filesystem::path& settings, std::string_view environment) {
-  const std::string text = migration::read_bytes(settings).value_or("");
-  bool inside = false;
-  for (const migration::Line& line : migration::lines_of(text)) {
-    if (line.text.find_first_not_of(" \t#\r") == 0) inside = line.text.starts_with(environment);
-    if (inside && migration::trimmed(line.text).starts_with("primary:")) return true;
-  }
-  return false;
+// DATABASE_URL replaces only the primary database, and the plain tasks would migrate the others too. Rails defines
+// the tasks with :primary only in an environment that has others, so the shell chooses.
+std::string primary_suffix(const std::filesystem::path& root) {
+  const std::vector<std::string> environments =
+      environments_with_several_databases(migration::read_bytes(root / "config/database.yml").value_or(""));
+  if (environments.empty()) return {};
+  return "$(case ${RAILS_ENV:-${RACK_ENV:-development}} in (" + join_text(environments, "|") +
+         ") echo :primary;; esac)";
 }
 
 std::optional<Preset> rails_preset(const std::filesystem::path& root) {
   if (first_existing(root, {"bin/rails"}).empty()) return std::nullopt;
-  const auto task = [&](const std::string& name, std::string_view environment) {
+  const auto task = [suffix = primary_suffix(root)](const std::string& name) {
     // With its own schema file, Rails would load that instead of migrating, and overwrite it afterwards.
-    return "SCHEMA={tmp}/schema bin/rails " + name +
-           (has_several_databases(root / "config/database.yml", environment) ? ":primary" : "");
+    return "SCHEMA={tmp}/schema bin/rails " + name + suffix;
   };
   return Preset{"Rails",
                 "bin/rails",
-                {.status = task("db:migrate:status", "development:"),
-                 .run = task("db:migrate", "development:"),
-                 .run_to = task("db:migrate:up", "production:") + " VERSION={id}",
+                {.status = task("db:migrate:status"),
+                 .run = task("db:migrate"),
+                 .run_to = task("db:migrate:up") + " VERSION={id}",
                  .history = {"", "schema_migrations", "version"},
                  .ignore = {"ar_internal_metadata"}}};
 }

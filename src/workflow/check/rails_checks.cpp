@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "capture/rails.h"
+#include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/split_output.h"
@@ -56,10 +58,30 @@ std::map<std::string, std::map<std::string, bool>> columns_after(const std::vect
   return tables;
 }
 
+// Whether the migrations leave a table that belongs in the list.
+bool has_application_table(const capture::Tool& tool, const std::vector<migration::Migration>& migrations) {
+  migration::Schema schema;
+  std::vector<migration::ObjectName> tables;
+  for (const migration::Migration& file : migrations) {
+    const auto statements = statements_of(migration::Dialect::kPostgres, file.up);
+    for (const migration::Analysis& analysis : migration::replay(migration::Dialect::kPostgres, statements, schema)) {
+      for (const migration::Action& action : analysis.actions) {
+        if (action.is<op::CreateTable>() && !action.temporary) tables.push_back(action.object);
+      }
+    }
+  }
+  return std::ranges::any_of(tables, [&](const migration::ObjectName& table) {
+    return schema.exists(table) && table.name != tool.history.name && std::ranges::count(tool.ignore, table.name) == 0;
+  });
+}
+
 // Empty if none is visible. `capture --check` compares the whole list.
-std::string fault_of_column_list(const capture::Tool& tool, const std::vector<TableChange>& written) {
+std::string fault_of_column_list(const capture::Tool& tool, const std::vector<migration::Migration>& migrations,
+                                 const std::vector<TableChange>& written) {
   const auto listed = capture::read_column_list(tool).and_then(capture::parse_column_list);
   if (!listed) return "this list is missing or damaged, so Rails cannot start in production";
+  if (listed->empty() && has_application_table(tool, migrations))
+    return "this list is empty, so Rails would see the columns of other releases";
   for (const auto& [table, columns] : columns_after(written)) {
     const auto own = listed->find(table);
     for (const auto& [column, exists] : columns) {
@@ -146,7 +168,7 @@ std::vector<CheckProblem> check_rails_columns(const Config& config, const std::s
       add_table_changes(original, written);
   }
   if (capture::has_initializer(tool)) {
-    if (std::string fault = fault_of_column_list(tool, written); !fault.empty()) {
+    if (std::string fault = fault_of_column_list(tool, migrations, written); !fault.empty()) {
       problems.push_back({"COLUMN_LIST_OUTDATED",
                           {.file = (tool.root / capture::kColumnListFile).lexically_normal().string(),
                            .problem = std::move(fault),

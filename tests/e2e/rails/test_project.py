@@ -6,7 +6,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from ..capture.case import CaptureTest, columns, sql
+from ..capture.case import CaptureTest, columns, mark, sql
 from ..capture.projects import Rails
 from ..support.processes import ScratchDirectory
 from ..support.repository import Repository
@@ -87,7 +87,8 @@ class Initializer(RailsTest):
         sql(self.url, "ALTER TABLE accounts ADD extra text; CREATE TABLE unlisted (extra text)")
         other = self.database()
         sql(other, "CREATE TABLE accounts (extra text)")
-        self.assertEqual(self.value("Account.column_names", RAILS_ENV="development"), [*COLUMNS, "extra"])
+        names, query = self.value("[Account.column_names, Account.all.to_sql]", RAILS_ENV="development")
+        self.assertEqual((names, "*" in query), ([*COLUMNS, "extra"], False))
         seen = self.value(f"""
             $seen = [Account.column_names]
             Class.new(ActiveRecord::Migration[7.0]) {{ def up = $seen << Account.column_names }}.migrate(:up)
@@ -120,7 +121,50 @@ class Initializer(RailsTest):
         self.ends(1, self.boot("1"), "Run `syzygy capture`")
 
 
+class SeveralDatabases(RailsTest):
+    def test_a_tool_step_runs_in_every_environment(self):
+        other = self.database()
+        self.app.put(
+            "config/database.yml",
+            f"""
+            default: &default
+              adapter: postgresql
+            development:
+              <<: *default
+            production: &live
+              primary: &primary_production
+                <<: *default
+            # Solid Queue
+              queue:
+                <<: *primary_production
+                url: {other}
+            staging:
+              <<: *live
+            reporting:
+              primary: *default
+              standby:
+                <<: *default
+                replica: true
+            """,
+        )
+        (self.app.root / "syzygy.toml").unlink()
+        self.ends(0, self.app.syzygy("init"))
+        self.assertIn("(production|staging)", (self.app.root / "syzygy.toml").read_text())
+        self.app.write(2, "env", "add_column :accounts, Rails.env, :text")
+        self.capture(self.app)
+        mark(self.app.files()[-1], "pre_deploy")
+        for name in ("development", "production"):
+            url = self.database()
+            self.ends(0, self.app.syzygy("migrate", "--local", database=url, **{**PRODUCTION, "RAILS_ENV": name}))
+            self.assertIn(name, columns(url))
+        self.assertEqual(columns(other), [])
+
+
 class Branches(RailsTest):
+    def test_an_empty_list_is_reported(self):
+        self.app.put(LIST, "")
+        self.ends(65, self.app.syzygy("check"), "this list is empty")
+
     def test_an_uncaptured_migration_and_an_outdated_list_are_reported(self):
         self.app.write(2, "colour")
         self.app.put("spec/migrations/20240101000009_colour_spec.rb", "")
