@@ -52,6 +52,18 @@ class TableBackfill(StepsTest):
         self.assertEqual(project.sql(VERSIONS), versions)
         self.assert_copied(project)
 
+    def test_it_needs_no_privilege_to_skip_the_triggers_of_the_parent(self):
+        trigger = """CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION ''fired''; END';
+            CREATE TRIGGER reject AFTER UPDATE ON users EXECUTE FUNCTION reject();"""
+        project = self.project(True, m0001_users=USERS + trigger)
+        [(name,)] = project.sql("SELECT current_database()")
+        project.sql(f"CREATE ROLE owner_{name} LOGIN; ALTER DATABASE {name} OWNER TO owner_{name}")
+        project.env["DATABASE_URL"] = project.env["DATABASE_URL"].replace("postgres@", f"owner_{name}@")
+        self.ends(0, project.run("migrate", "--local"))
+        self.split(project, MOVE)
+        self.ends(0, project.run(*PRE_DEPLOY))
+        self.assert_copied(project)
+
     def test_an_edited_function_makes_the_copies_itself(self):
         project = self.before_the_backfill()
         [(function,)] = project.sql("SELECT pg_get_functiondef('syzygy_copy_to_faxes'::regproc)")

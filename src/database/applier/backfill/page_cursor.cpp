@@ -37,7 +37,8 @@ db::Sql<void> PageCursor::decide_on_triggers() {
   if (backfill_.triggers == migration::Triggers::kFire) return {};
   const auto grant = SYZYGY_TRY(pages_.grant_to_skip_triggers());
   skips_triggers_ = grant.empty();
-  if (skips_triggers_ || backfill_.triggers == migration::Triggers::kSkipIfAllowed || layout_.pages == 0) return {};
+  const bool would_fire = fill_.updates_table && layout_.pages > 0;  // a move only inserts into the other table
+  if (skips_triggers_ || backfill_.triggers == migration::Triggers::kSkipIfAllowed || !would_fire) return {};
   return std::unexpected(db::SqlError{.message = "this role cannot skip the triggers of " + backfill_.table +
                                                  ", which the backfill must not fire. Let an administrator run " +
                                                  grant + ", and rerun this command",

@@ -106,7 +106,7 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
          .metadata = {{"flag", "--allow-triggers"}}});
   }
   if (!fired.empty()) context.note("the backfill " + fires);
-  if (!skipped.empty()) {
+  if (!skipped.empty() && preconditions.updates_rows) {
     context.note("the backfill skips " + trigger_list(skipped) +
                  " if the migrating role is a superuser or has SET ON PARAMETER session_replication_role. " +
                  (context.options.allow_triggers

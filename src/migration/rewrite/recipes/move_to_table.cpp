@@ -39,14 +39,15 @@ Result<void> ask_about_childless_rows(const Context& context, const TableMove& m
   }
   return context.ask(
       "copies every row of " + describe(move.parent) + ", but " + childless,
-      "Does new code work with a row of " + move.parent.name + " that has no row in " + move.child.name + "?",
+      "May the copy run before the deployment, although new code can then find a row of " + move.parent.name +
+          " that has no row in " + move.child.name + "?",
       {edit_fix("if new code expects the row to exist, its UPDATE would change nothing and the write would be lost; "
                 "first make "
                 "new code read " +
                 move.child.name +
                 " with a LEFT JOIN, and write with INSERT ... ON CONFLICT DO UPDATE; then give the other answer"),
-       stage_fix("if new code reads a missing row as empty, and inserts the missing row on a write, let triggers copy "
-                 "the values",
+       stage_fix("if new code reads a missing row as empty, and inserts the missing row on a write, copy before the "
+                 "deployment, and let triggers copy later writes",
                  Stage::kPreDeploy)});
 }
 
@@ -58,19 +59,22 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
   const std::string columns =
       (moved.size() == 1 ? "column " : "columns ") + join_text(moved, ", ") + " of " + describe(move.parent);
   const std::string both = columns + " and " + describe(move.child);
-  const Preconditions preconditions{.recipe = Preconditions::Recipe::kExport,
-                                    .table = move.parent,
-                                    .table_sql = context.name_of_table(move.parent),
-                                    .column = moved.front(),
-                                    .synchronized = moved};
-  const std::string guard = SYZYGY_TRY(
-      guard_for(context, preconditions, "moves " + columns, {move_over_releases("another table, in this case,")}));
   const auto function = [&](std::string_view way) {
     return context.name_beside(copy, made_name({"syzygy", way, move.child.name}));
   };
   const auto trigger = [&](std::string_view way) { return sql_name(made_name({"!syzygy", way, move.child.name})); };
   const bool predates_detection = context.options.has_written("CREATE FUNCTION " + function("copy_to") + "()") &&
                                   !context.options.has_written(kDetectsHiddenChild);
+  Preconditions preconditions{.recipe = Preconditions::Recipe::kExport,
+                              .table = move.parent,
+                              .table_sql = context.name_of_table(move.parent),
+                              .column = moved.front(),
+                              .synchronized = moved};
+  // Existing steps keep their guard.
+  preconditions.updates_rows =
+      predates_detection || context.options.has_written(skipping_triggers_guard(preconditions));
+  const std::string guard = SYZYGY_TRY(
+      guard_for(context, preconditions, "moves " + columns, {move_over_releases("another table, in this case,")}));
   const TableBridge bridge = table_bridge(move,
                                           {preconditions.table_sql, context.table_of(copy), function("copy_to"),
                                            function("copy_from"), trigger("copy_to"), trigger("copy_from")},

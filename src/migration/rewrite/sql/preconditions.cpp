@@ -181,20 +181,8 @@ std::string raise_on_first(const Preconditions& preconditions, const std::string
                      as_sql_text(summary), as_sql_text(hint));
 }
 
-// The statement is tried, because hosted services grant it in ways that the catalog does not show. A role that does not
-// own the table is not the one that migrates.
-std::string require_skipping_triggers(const Preconditions& preconditions, const std::string& summary) {
-  return fmt::format(R"(  BEGIN
-    SET LOCAL session_replication_role FROM CURRENT;
-  EXCEPTION WHEN insufficient_privilege THEN
-    IF EXISTS (SELECT FROM (SELECT {0}::regclass UNION SELECT relid FROM pg_partition_tree({0}::regclass)) AS part (id)
-        JOIN pg_class ON oid = id WHERE pg_has_role(relowner, 'USAGE') AND pg_relation_size(id) > 0) THEN
-      RAISE EXCEPTION '%: this role cannot skip the table''s triggers; run GRANT SET ON PARAMETER session_replication_role TO %, or split with --allow-triggers',
-        {1}, quote_ident(current_user);
-    END IF;
-  END;
-)",
-                     as_sql_text(preconditions.table_sql), as_sql_text(summary));
+std::string backfill_refusal(const Preconditions& preconditions) {
+  return "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql;
 }
 
 std::string dependents_query(const Preconditions& preconditions, const std::string& own_constraint) {
@@ -370,8 +358,24 @@ std::string with_column_sql(const std::string& table_sql, const std::string& col
       as_sql_text(table_sql), as_sql_text(column));
 }
 
+// The statement is tried, because hosted services grant it in ways that the catalog does not show. A role that does not
+// own the table is not the one that migrates.
+std::string skipping_triggers_guard(const Preconditions& preconditions) {
+  return fmt::format(R"(  BEGIN
+    SET LOCAL session_replication_role FROM CURRENT;
+  EXCEPTION WHEN insufficient_privilege THEN
+    IF EXISTS (SELECT FROM (SELECT {0}::regclass UNION SELECT relid FROM pg_partition_tree({0}::regclass)) AS part (id)
+        JOIN pg_class ON oid = id WHERE pg_has_role(relowner, 'USAGE') AND pg_relation_size(id) > 0) THEN
+      RAISE EXCEPTION '%: this role cannot skip the table''s triggers; run GRANT SET ON PARAMETER session_replication_role TO %, or split with --allow-triggers',
+        {1}, quote_ident(current_user);
+    END IF;
+  END;
+)",
+                     as_sql_text(preconditions.table_sql), as_sql_text(backfill_refusal(preconditions)));
+}
+
 std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated) {
-  const std::string summary = "cannot backfill column " + preconditions.column + " of " + preconditions.table_sql;
+  const std::string summary = backfill_refusal(preconditions);
   const auto guard = [&](const Queries& queries) {
     return raise_on_first(
         preconditions, preconditions.column, queries, summary,
@@ -380,7 +384,7 @@ std::string guard_sql(const Preconditions& preconditions, const Tolerated& toler
   const Queries searches = database_queries(preconditions, tolerated);
   return (searches.empty() ? "" : before_the_lock(preconditions, guard(searches))) +
          guard(table_queries(preconditions, tolerated)) +
-         (tolerated.skipped_triggers ? require_skipping_triggers(preconditions, summary) : "");
+         (tolerated.skipped_triggers && preconditions.updates_rows ? skipping_triggers_guard(preconditions) : "");
 }
 
 std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,

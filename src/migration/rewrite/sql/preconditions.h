@@ -37,6 +37,7 @@ struct Preconditions {
   std::vector<std::string> recreated_views = {};  // dropped before the swap, and created again after it
   std::string helper = {};                        // the column that the bridge adds; for a rename, the new name
   std::vector<std::string> synchronized = {};     // both sides, if the bridge copies in both directions
+  bool updates_rows = true;  // false: the applier inserts into another table instead; see child_fill.h
 };
 
 // What the guard lets pass.
@@ -61,6 +62,8 @@ std::vector<const KnownConstraint*> checks_in_the_way(const KnownTable& table, s
 
 // PL/pgSQL statements that raise an error unless the live table meets the preconditions. For guarded_block().
 std::string guard_sql(const Preconditions& preconditions, const Tolerated& tolerated);
+// The part of them that demands the privilege to skip triggers.
+std::string skipping_triggers_guard(const Preconditions& preconditions);
 
 // PL/pgSQL statements that raise an error unless `constraint` is validated and nothing else would be lost with the
 // column `dropped`. For guarded_block().
