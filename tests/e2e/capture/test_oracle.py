@@ -8,7 +8,7 @@ from ..support.processes import BOUND, wait_until
 from ..support.regions import REGIONS, Shop
 from ..support.site import LEASE
 from .case import ACCOUNTS, CaptureTest, columns, mark, pg_dump, sql
-from .projects import PROGRAMS, Knex, Project, chosen
+from .projects import PROGRAMS, Knex, Project, TypeOrm, chosen
 
 
 class Oracle(CaptureTest):
@@ -45,6 +45,24 @@ class Oracle(CaptureTest):
             self.assertEqual(sql(ours, query), sql(theirs, query))
         self.assertEqual(sql(ours, "SELECT count(*), min(balance) FROM accounts WHERE name LIKE 'N%'"), [(100, 3)])
         self.assertNotIn(sql(ours, "SELECT key FROM keys")[0][0], "".join(file.read_text() for file in project.files()))
+
+    if TypeOrm in chosen():
+
+        def test_typeorm_inserts_while_the_sequence_of_its_table_is_renamed(self) -> None:
+            project, database = self.project(TypeOrm, "accounts"), self.database()
+            self.capture(project)
+            self.ends(0, project.syzygy("migrate", "--local", database=database))
+            project.write(2, "customers", 'await db.renameTable("accounts", "customers");')
+            self.capture(project)
+            self.ends(0, project.syzygy("split", str(project.files()[-1]), "--bridge-renames", "--stage", "pre_deploy"))
+            insert = """const { DataSource, EntitySchema } = require("typeorm");
+                const entity = new EntitySchema({ name: "customers", columns: { id: { type: "int", primary: true, generated: true } } });
+                new DataSource({ type: "postgres", url: process.env.DATABASE_URL, entities: [entity] }).initialize()
+                  .then(async (source) => { await source.manager.save(entity, {}); await source.destroy(); });"""
+            for stage in ("--pre-deploy", "--post-deploy"):
+                self.ends(0, project.syzygy("migrate", "--local", stage, database=database))
+                self.ends(0, project.run(["node", "-e", insert], database))
+            self.assertEqual(sql(database, "SELECT last_value FROM customers_id_seq"), [(2,)])
 
     def test_a_gated_drop_survives_a_killed_applier_and_start_up_migrations(self) -> None:
         for kind in chosen():

@@ -44,15 +44,15 @@ std::string written_default(std::string_view statement, const Action& action) {
   return std::string(from_first_token(Dialect::kPostgres, clause.substr(keyword + kKeyword.size())));
 }
 
-std::string earlier_default(const SplitDraft& draft, const ObjectName& table, const std::string& column) {
-  if (draft.options.is_later_part || draft.options.drop_defaults) return {};
+std::string earlier_default(const SplitOptions& options, const Schema& directory, const ObjectName& table,
+                            const std::string& column) {
+  if (options.is_later_part || options.drop_defaults) return {};
   const std::string name = to_lower(table.name);
-  for (const Migration& migration : std::views::reverse(draft.options.earlier)) {
+  for (const Migration& migration : std::views::reverse(options.earlier)) {
     if (!to_lower(migration.up.text).contains(name)) continue;
     const auto statements = statements_of(Dialect::kPostgres, migration.up);
     if (!statements) return {};
-    const std::vector<Analysis> analyses =
-        analyses_of(Dialect::kPostgres, *statements, draft.directory, migration.schema);
+    const std::vector<Analysis> analyses = analyses_of(Dialect::kPostgres, *statements, directory, migration.schema);
     std::optional<std::string> latest;
     for (std::size_t i = 0; i < analyses.size(); ++i) {
       for (const Action* action : in_order(analyses[i])) {

@@ -11,8 +11,9 @@ namespace syzygy::migration {
 // Of SET DEFAULT, or of a column's definition. Empty if it has none.
 std::string written_default(std::string_view statement, const Action& action);
 
-// Before the draft's migration. Empty if it has none, or if the earlier migrations do not show it.
-std::string earlier_default(const SplitDraft& draft, const ObjectName& table, const std::string& column);
+// After SplitOptions::earlier. Empty if it has none, or if the earlier migrations do not show it.
+std::string earlier_default(const SplitOptions& options, const Schema& directory, const ObjectName& table,
+                            const std::string& column);
 
 // Whether DEFAULT NULL means the same as no default. On a domain, it overrides the domain's default.
 bool defaults_to_null(const Schema& schema, std::string_view type);

@@ -110,7 +110,7 @@ class NoOpFinder {
     const auto given = defaults_.find(apart_key(action.object, action.part));
     if (given != defaults_.end()) return given->second;
     const bool has_history = schema_.use_of(action.object) == Use::kInUse && !schema_.is_renamed(action.object);
-    return has_history ? earlier_default(draft_, action.object, action.part) : "";
+    return has_history ? earlier_default(draft_.options, draft_.directory, action.object, action.part) : "";
   }
 
   static bool sets_default_to(const Restated& statement, const std::string& value) {

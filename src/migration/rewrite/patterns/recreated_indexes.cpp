@@ -8,9 +8,11 @@
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/common/messages.h"
+#include "migration/schema/types.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
+#include "migration/sql/white_space.h"
 
 namespace syzygy::migration {
 namespace {
@@ -161,15 +163,16 @@ Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old,
   if (!was || (is && reject_same_rows(*was, *is)) ||
       draft.options.stage_for(drop.statement.place.line) == Stage::kPostDeploy)
     return {};
-  return refusal_at(
-      Dialect::kPostgres, draft.migration.up.path, drop.statement,
-      {"SPLIT_STAGE_NEEDED",
-       "replaces unique index " + old.name + ", which stays until after the deployment",
-       "Does new code write only rows of " + describe(old.table) +
-           " that the old index allows, and use ON CONFLICT only with the old key?",
-       {stage_fix("if new code works with the old key, enforce that key until old code has stopped",
-                  Stage::kPostDeploy),
-        model_fix("if new code needs the new key, replace the index in one release, and ship that code in the next")}});
+  return refusal_at(Dialect::kPostgres, draft.migration.up.path, drop.statement,
+                    {"SPLIT_STAGE_NEEDED",
+                     "replaces unique index " + old.name + ", which stays until after the deployment",
+                     "Does new code write only rows of " + describe(old.table) +
+                         " that the old index allows, and use ON CONFLICT only with the old key?",
+                     {stage_fix("if new code works with the old key, enforce that key until old code has stopped",
+                                Stage::kPostDeploy),
+                      stage_fix("if new code needs the new key, move that code to the next release, and replace only "
+                                "the index in this release",
+                                Stage::kPostDeploy)}});
 }
 
 // Whether a statement below the new index may work only after the swap. A foreign key would bind to the old index.
@@ -189,6 +192,33 @@ bool needs_swap(const Dependent& old, const Restated& create, const Restated& on
          });
 }
 
+// The same for a dump's USING btree (name) as for a generator's ("name").
+std::optional<std::string> plain_definition(Dependent index) {
+  for (const std::string& column : index.columns) index.body = index.body_with(column, column);
+  if (!index.body) return std::nullopt;
+  const auto parts = match_sql(*index.body, "USING btree {rest}");
+  return token_text(Dialect::kPostgres, parts ? parts->at("rest") : *index.body);
+}
+
+// Whether the statements, from the DROP to the CREATE, only make way for a type change that rewrites no rows.
+// TypeORM writes that for a longer varchar.
+bool is_recreated_needlessly(const Schema& schema, const Dependent& old, std::span<const Restated> statements) {
+  const auto retypes_in_place = [&](const Restated& statement) {
+    const Action* change = sole_action(statement);
+    return change != nullptr && change->is<op::AlterColumnType>() &&
+           type_work(schema, *change, false) != TypeWork::kRewrite;
+  };
+  const auto can_keep_index = [&](const Restated& statement) {
+    return !needs_absence(old, statement) || retypes_in_place(statement);
+  };
+  const Action* create = index_built_on(old.table, statements.back());
+  const bool may_be_absent = statements.front().analysis.actions.front().if_exists;
+  if (create == nullptr || old.is_constraint || may_be_absent || !std::ranges::all_of(statements, can_keep_index))
+    return false;
+  const auto made = index_after(schema, statements, *create, {});
+  return made && made->kind == old.kind && plain_definition(old) && plain_definition(*made) == plain_definition(old);
+}
+
 Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statements, std::size_t position,
                         PatternReport& report) {
   const auto drop = statements.begin() + static_cast<std::ptrdiff_t>(position);
@@ -203,6 +233,13 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
     return false;
   };
   const auto user = std::find_if(drop + 1, create, [&](const Restated& one) { return needs_absence(old, one); });
+  const bool has_rename = any_action(statements, [](const Action& action) { return action.is<op::RenameColumn>(); });
+  if (user != create && !has_rename && is_recreated_needlessly(draft.schema, old, {drop, create + 1})) {
+    report.decisions.push_back("index " + old.name + " is kept, because its definition does not change");
+    statements.erase(create);
+    statements.erase(drop);
+    return true;
+  }
   if (user != create) return decline(line_of(*user) + " may need the old one to be gone");
   if (may_serve_foreign_key(draft.schema, old)) return decline("a foreign key uses the old one");
   const auto aside = built_aside(draft, old, *create, made_name({"syzygy_new", old.name}));

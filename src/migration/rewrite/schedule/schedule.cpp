@@ -5,6 +5,7 @@
 #include <span>
 
 #include "migration/rules/common/messages.h"
+#include "migration/schema/types.h"
 #include "migration/sql/keywords.h"
 
 namespace syzygy::migration {
@@ -122,6 +123,29 @@ bool drops_not_null_after_constraint(const Piece& earlier, const Piece& later, c
   return dropped != nullptr && dropped->kind != ConstraintKind::kPrimaryKey && !drop.cascade &&
          earlier.analysis.actions.size() == 1 && later.analysis.actions.size() == 1 &&
          later.subject().is<op::DropNotNull>();
+}
+
+// The column whose default is all that the piece drops; otherwise nullptr. An identity or an expression is no default.
+const KnownColumn* column_losing_default(const Piece& piece, const Schema& before) {
+  const Action& drop = piece.subject();
+  if (piece.analysis.actions.size() != 1 || !drop.is<op::DropDefault>()) return nullptr;
+  const KnownColumn* column = before.column(drop.object, drop.part);
+  return column != nullptr && !column->owns_sequence && !column->generated ? column : nullptr;
+}
+
+// Knex begins every change of a column with DROP DEFAULT. In these two cases, the later piece does not need that.
+bool drops_not_null_after_default(const Piece& earlier, const Piece& later, const Schema& before) {
+  const KnownColumn* column = column_losing_default(earlier, before);
+  return column != nullptr && column->not_null &&
+         std::ranges::all_of(later.analysis.actions, &Action::is<op::DropNotNull>);
+}
+
+bool widens_after_default(const Piece& earlier, const Piece& later, const Schema& before) {
+  const KnownColumn* column = column_losing_default(earlier, before);
+  const auto* const changed = later.subject().as<op::AlterColumnType>();
+  if (column == nullptr || changed == nullptr || changed->converts || later.analysis.actions.size() != 1) return false;
+  const TypeChange change = type_change(before, column->type, changed->type);
+  return change.alike && !change.narrows;
 }
 
 // A cleanup does not need an earlier statement's constraints, or the absence of a foreign key that is added again.
@@ -298,10 +322,11 @@ void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
 }
 
 // Moves each delayed piece to just before the first piece of its stage that needs it.
-void move_delayed(std::vector<Piece>& pieces) {
+void move_delayed(std::vector<Piece>& pieces, const Schema& before) {
   for (auto piece = pieces.end(); piece != pieces.begin();) {
     if (!(--piece)->delayed()) continue;
     const auto user = std::find_if(piece + 1, pieces.end(), [&](const Piece& later) {
+      if (drops_not_null_after_default(*piece, later, before)) return false;
       return later.setting() || (later.stage == piece->stage && must_precede(*piece, later));
     });
     if (user != pieces.end()) std::rotate(piece, piece + 1, user);
@@ -501,6 +526,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
     }
   }
   if (drops_not_null_after_constraint(earlier, later, before)) return {};
+  if (drops_not_null_after_default(earlier, later, before) || widens_after_default(earlier, later, before)) return {};
   if (drops_not_null_after_backup(earlier, later, before)) return {};
   return why_in_order(earlier.footprint, later.footprint);
 }
@@ -529,7 +555,7 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
 void assign_rounds(std::vector<Piece>& pieces, const Schema& before) {
   mark_used_enum_values(pieces);
   move_final_pieces(pieces, before);
-  move_delayed(pieces);
+  move_delayed(pieces, before);
   follow_earlier_pieces(pieces, before);
   // A piece that is delayed takes everything that depends on it along.
   for (std::size_t passes = 0; passes < pieces.size() && (delay_to_users(pieces) || delay_to_drops(pieces)); ++passes)

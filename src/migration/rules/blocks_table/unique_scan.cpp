@@ -13,10 +13,13 @@ void check_unique_scan(const Action& action, const Subject& subject, Report& rep
   const bool parted = partitioned_table(action, subject) != nullptr;
   if (parted && adds_column) return;  // rejected
   if (adds_column) {
+    const auto& added = action.get<op::AddColumn>();
+    const char* source = added.identity || added.generated ? " GENERATED ..." : " DEFAULT ...";
     const std::string table = sql_name(action.object);
     const std::string column = sql_name(action.part);
     report.add("adds " + part_of(action) + ", UNIQUE, and builds its index while blocking reads and writes",
-               "ALTER TABLE " + table + " ADD COLUMN " + column + " " + action.get<op::AddColumn>().type +
+               "ALTER TABLE " + table + " ADD COLUMN " + column + " " + added.type +
+                   (added.not_null ? " NOT NULL" : "") + (added.fills_itself && !added.serial ? source : "") +
                    ";\n-- then, in a separate migration\n-- syzygy:no-transaction\nCREATE UNIQUE INDEX CONCURRENTLY " +
                    sql_name(action.object.name + "_" + action.part + "_key") + " ON " + table + " (" + column + ");");
     return;

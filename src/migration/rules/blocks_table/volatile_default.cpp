@@ -17,7 +17,8 @@ void check_volatile_default(const Action& action, const Subject& subject, Report
                  ", which rewrites the table while blocking reads and writes",
              table + " ADD COLUMN " + column + " " + added.type +
                  (of_domain != DefaultKind::kNone ? " DEFAULT NULL" : "") + ";\n" + table + " ALTER COLUMN " + column +
-                 " SET DEFAULT ...;\n-- then backfill the existing rows in batches");
+                 " SET DEFAULT ...;\n-- then backfill the existing rows in batches" +
+                 (added.not_null ? ", and SET NOT NULL" : ""));
 }
 
 }  // namespace

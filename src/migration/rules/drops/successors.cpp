@@ -30,6 +30,19 @@ bool needs_default_for_nulls(const KnownColumn& old, const DeclaredColumn& decla
          old.nullable_since == 0;
 }
 
+// For the conversions whose cast would depend on the session's TimeZone, which split refuses.
+std::optional<std::string> conversion_in_utc(const std::string& column, const std::string& from,
+                                             const std::string& to) {
+  if (from.empty() || from.ends_with("[]") || to.ends_with("[]")) return std::nullopt;
+  const auto is = [&](std::string_view source, std::string_view target) {
+    return type_named(from).name == source && type_named(to).name == target;
+  };
+  if (is("timestamp", "timestamptz") || is("timestamptz", "timestamp")) return column + " AT TIME ZONE 'UTC'";
+  if (is("date", "timestamptz")) return column + "::timestamp AT TIME ZONE 'UTC'";
+  if (is("timestamptz", "date")) return "(" + column + " AT TIME ZONE 'UTC')::date";
+  return std::nullopt;
+}
+
 // What follows ALTER COLUMN name. A cast to a text type is left to the server, because an explicit one truncates.
 std::string retype_clause(const Schema& schema, const std::string& column, const std::string& from,
                           const DeclaredColumn& declared) {
@@ -39,6 +52,7 @@ std::string retype_clause(const Schema& schema, const std::string& column, const
   const std::string name = type_named(to).name;
   const bool is_enum = schema.parts_of(type_named(to)) != nullptr;
   if (name == "text" || name == "varchar" || name == "bpchar") return clause;
+  if (const auto value = conversion_in_utc(column, from, to)) return clause + " USING " + *value;
   if (!is_enum && !from.empty() && type_change(schema, from, type_sql(to)).alike) return clause;
   const char* through = !is_enum ? "" : to.ends_with("[]") ? "::text[]" : "::text";
   return clause + " USING " + column + through + "::" + type_sql(to);
@@ -154,14 +168,17 @@ std::string Successors::way_to_retype(const Removal& drop, const Holder& success
   const std::string alter_column = alter_table(drop) + " ALTER COLUMN " + column;
   std::string sql = alter_column + retype_clause(schema_, column, from, declared) + ";";
   const KnownColumn* old = column_of(drop);
+  const std::string proviso = conversion_in_utc(column, from, declared.definition.type)
+                                  ? "check that UTC is the right time zone for them; then "
+                                  : "";
   if (old == nullptr || old->owns_sequence || !is_reachable(declared))
-    return "keep the column, adjust its default and constraints, and change its type with: " + sql;
+    return proviso + "keep the column, adjust its default and constraints, and change its type with: " + sql;
   KnownColumn converted = *old;
   if (old->has_default && !type_change(schema_, from, declared.definition.type).alike) {
     sql.insert(0, alter_column + " DROP DEFAULT; ");  // USING does not convert it
     converted.has_default = false;
   }
-  return kReplaceBothWith + sql + attribute_changes(alter_column, converted, declared);
+  return proviso + kReplaceBothWith + sql + attribute_changes(alter_column, converted, declared);
 }
 
 }  // namespace syzygy::migration::drop_rule

@@ -4,10 +4,26 @@
 namespace syzygy::migration {
 namespace {
 
+// Knex drops the default first, and then NOT NULL.
+bool becomes_nullable_at_once(const Action& drop, const Subject& subject) {
+  const auto is_of_column = [&](const Action& other) {
+    return other.part == drop.part && same_object(other.object, drop.object);
+  };
+  const auto loosens = [&](const Action& other, const Statement&) {
+    return other.is<op::DropNotNull>() && is_of_column(other);
+  };
+  const auto requires_again = [&](const Action& other, const Statement&) {
+    return other.is<op::SetNotNull>() && is_of_column(other);
+  };
+  return subject.in_transaction && !subject.as_written && subject.any_nearby(loosens) &&
+         !subject.any_nearby(requires_again);
+}
+
 void check_drop_default(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::DropDefault>() || action.object.kind != ObjectKind::kTable) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
   if (column != nullptr && !column->not_null) return;
+  if (becomes_nullable_at_once(action, subject)) return;
   if (column != nullptr && column->default_since != 0 && subject.schema.is_this_migration(column->default_since))
     return;
   if (subject.done.find<op::AddColumn>(action.object, action.part) != nullptr) return;  // default-dropped-at-once

@@ -1,9 +1,24 @@
 #include "migration/rules/common/messages.h"
 #include "migration/rules/common/replaced.h"
 #include "migration/rules/rules.h"
+#include "migration/source/orm_facts.h"
 
 namespace syzygy::migration {
 namespace {
+
+// Whether the new name is TABLE_COLUMN_seq, for a column that fills itself.
+bool names_sequence_after_column(const Action& rename, const Schema& schema) {
+  constexpr std::string_view kSuffix = "_seq";
+  std::string name = new_name_of(rename);
+  if (rename.object.kind != ObjectKind::kSequence || !name.ends_with(kSuffix)) return false;
+  name.resize(name.size() - kSuffix.size());
+  for (std::size_t cut = name.find('_'); cut != std::string::npos; cut = name.find('_', cut + 1)) {
+    const KnownColumn* column =
+        schema.column({ObjectKind::kTable, rename.object.schema, name.substr(0, cut)}, name.substr(cut + 1));
+    if (column != nullptr && (column->owns_sequence || column->has_default)) return true;
+  }
+  return false;
+}
 
 void check_rename_routine_or_type(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::Rename>() || action.is<op::RenameEnumValue, op::RenameConstraint>()) return;
@@ -12,6 +27,7 @@ void check_rename_routine_or_type(const Action& action, const Subject& subject, 
       kind != ObjectKind::kSequence)
     return;
   if (action.part.empty() && is_recreated_later(action.object, subject)) return;
+  if (facts_of(subject.orm).renames_sequences && names_sequence_after_column(action, subject.schema)) return;
   report.add("renames " + part_of(action, "attribute") + " to " + new_name_of(action) +
              ", which old code does not know");
 }
