@@ -103,6 +103,7 @@ constexpr Sentence kSentences[] = {
     {"BACKFILL_RESUMED", "resuming at {unit} {position} of {count}"},
     {"BACKFILL_EMPTY", "the table is empty, so the backfill is complete"},
     {"BACKFILL_FIRES_TRIGGERS", "warning: the backfill of {table} fires these triggers for every row: {triggers}"},
+    {"BACKFILL_ROWS_MATCH", "warning: rows of {table} that match the backfill's condition again: {count}"},
     {"BACKFILL_SKIPS_ROWS", "warning: the backfill of {table} skips the rows that row-level security hides from this role"},
     {"NOTICE", "(see the applier's output)"},
 };

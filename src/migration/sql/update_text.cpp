@@ -27,11 +27,12 @@ class UpdateTextReader {
     }
     update_.head = written({0, set + 1});
     update_.tail = written({from, all.end});
+    update_.joined = written({from + 1, where});
     update_.is_simple = !tokens_[1].is("ONLY") && from == where && !uses_alias_as_value(all);
     for (const Range one : assignments) {
       const Range value{one.begin + 2, one.end};
       update_.assignments.push_back({tokens_.name(one.begin), written(one), expression(value), reads_assigned(value),
-                                     wrapper_of(value, tokens_.name(one.begin))});
+                                     wrapper_of(value, tokens_.name(one.begin)), written(value)});
     }
     if (where + 1 < all.end) read_condition(without_parentheses({where + 1, all.end}));
     return std::move(update_);

@@ -19,11 +19,13 @@ struct UpdateText {
     std::string value;
     bool reads_assigned = false;  // the value may read a column that the statement assigns
     std::string wrapper;          // "coalesce" in c = coalesce(c, 0), if nothing else in it reads an assigned column
+    std::string written_value = {};
   };
 
   std::string head;  // as written, up to SET
   std::vector<Assignment> assignments;
-  std::string tail;  // FROM and WHERE, as written
+  std::string tail;    // FROM and WHERE, as written
+  std::string joined;  // the list after FROM, as written
 
   bool is_simple = false;  // it has no ONLY and no FROM, and does not use its alias as a value
   // WHERE is the conjunction of `condition`, which may be empty, and IS NULL for each of these assigned columns.
