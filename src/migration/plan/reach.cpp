@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "migration/sql/graph/code.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {
@@ -122,7 +123,10 @@ class ReachFinder {
     if (routine.language != "sql" && routine.language != "plpgsql")
       return note_unknown("function " + escape_controls(name));
     add_objects(routine.body);
+    const std::string unknown = reach_.unknown;
     read_code(routine.text + ";" + routine.body + "\n;", routine, true);
+    // The trigger of a rename executes only its column's default, for a statement that says DEFAULT itself.
+    if (is_split_helper(name)) reach_.unknown = unknown;
   }
 
   void follow_relation(const std::string& table) {

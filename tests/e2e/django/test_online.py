@@ -112,6 +112,17 @@ class WritingTest(OnlineTest):
         self.assertEqual(self.columns(), ["remark", "size"])
         self.manage("makemigrations", "--check")
 
+    @unittest.skipIf(django.VERSION < (5, 0), "db_default is new in Django 5.0")
+    def test_a_renamed_column_has_its_database_default(self) -> None:
+        self.shop.step("0002_size", SIZE.replace("null=True", "db_default=7"), "0001_initial")
+        self.shop.step("0003_rename", 'migrations.RenameField("Order", "size", "bulk")', "0002_size")
+        self.manage("syzygysplit", "shop.0003")
+        self.manage("migrate", "--pre-deploy")
+        self.execute("UPDATE shop_order SET size = 1 WHERE id = 1; UPDATE shop_order SET bulk = DEFAULT WHERE id = 1")
+        self.assertEqual(self.shop.query("SELECT size, bulk FROM shop_order WHERE id = 1"), [(7, 7)])
+        self.manage("migrate")
+        self.assert_nothing_is_left()
+
     def test_a_later_change_of_a_renamed_column_waits_for_its_post_deploy_steps(self) -> None:
         self.models("remark = TextField(null=True)")
         self.manage("makemigrations", "-n", "rename", answers="y\n")

@@ -51,8 +51,8 @@ std::string conflict_without_default(const std::string& column) {
       fmt::arg("original", field_name(column)), fmt::arg("original_name", as_sql_text(column)));
 }
 
-// It reads the default from the catalog, because a later migration may change it. Dynamic SQL would hide from every
-// analysis what the trigger does, so it accepts only a literal that is valid input for the column's type.
+// It reads the default from the catalog, because a later migration may change it. Evaluating an expression again could
+// give another value, so it accepts only a literal that is valid input for the column's type.
 std::string conflict_with_constant_default(const std::string& column) {
   return fmt::format(R"sql(    syzygy_conflict := NEW.{original} IS DISTINCT FROM NULL;
     FOR syzygy_default IN  -- the literal is NULL unless the default is a constant
@@ -74,10 +74,45 @@ std::string conflict_with_constant_default(const std::string& column) {
                      fmt::arg("original", field_name(column)), fmt::arg("original_name", as_sql_text(column)));
 }
 
+bool may_have_default(const Context& context, const KnownColumn& known) {
+  const bool is_domain = context.schema.stored_as(known.type) != known.type;
+  return known.has_default || is_domain;
+}
+
 // Released versions never did, and their steps stay as they are.
 bool compares_with_default(const Context& context, const KnownColumn& known) {
-  const bool is_domain = context.schema.stored_as(known.type) != known.type;
-  return (known.has_default || is_domain) && !context.options.has_written(conflict_without_default(known.name));
+  return may_have_default(context, known) && !context.options.has_written(conflict_without_default(known.name));
+}
+
+// For SET copy = DEFAULT. The copy cannot have the real default, which in old code's inserts would look like a value
+// from new code. So its own default only leaves a mark, and this evaluates the original's.
+std::string assign_default(const Bridge& bridge, const std::string& original) {
+  return fmt::format(R"sql(    IF {marked} AND NEW.{copy} IS NOT DISTINCT FROM NULL THEN
+      PERFORM {reset};
+      EXECUTE (SELECT 'SELECT ' || coalesce(pg_get_expr(adbin, adrelid), pg_get_expr(typdefaultbin, 0), 'NULL')
+        FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+        WHERE attrelid = coalesce(pg_partition_root(TG_RELID), TG_RELID) AND attname = {original_name}) INTO NEW.{copy};
+    END IF;
+)sql",
+                     fmt::arg("marked", bridge.is_marked()), fmt::arg("copy", bridge.column),
+                     fmt::arg("reset", bridge.set_signal("''")), fmt::arg("original_name", as_sql_text(original)));
+}
+
+// What released versions wrote in its place.
+std::string reject_default(const Bridge& bridge, const Action& rename) {
+  return reject_write_sql(bridge.is_marked(),
+                          "column " + new_name_of(rename) + " has no default until its rename is complete",
+                          "Write the value instead of DEFAULT.", "    ");
+}
+
+// An UPDATE evaluates DEFAULT before it waits for a row's writer. If it then skips the row, no trigger takes the mark,
+// and the transaction's next statement would get a default that it has not asked for.
+void clear_stale_marks(Bridge& bridge, const std::string& trigger) {
+  bridge.triggers.insert(
+      bridge.triggers.begin(),
+      Bridge::Trigger{.name = trigger, .event = "INSERT OR UPDATE", .argument = "", .clears_mark = true});
+  bridge.body.insert(0, "  IF TG_LEVEL = 'STATEMENT' THEN\n    PERFORM " + bridge.set_signal("''") +
+                            ";\n    RETURN NEW;\n  END IF;\n");
 }
 
 // The table's own triggers know only the old name, so new code's value goes there first and is copied back last.
@@ -86,26 +121,18 @@ bool compares_with_default(const Context& context, const KnownColumn& known) {
 // An INSERT has no earlier values, and cannot tell a default in the original column from the same value given. It
 // therefore signals the value that it has copied: if its ON CONFLICT clause then names the original column, it had
 // named both.
-std::string rename_body(const Bridge& bridge, const Action& rename, const KnownColumn& known,
+std::string rename_body(const Bridge& bridge, const Action& rename, bool accepts_null, const std::string& on_default,
                         const std::string& insert_conflict) {
   const std::string original = field_name(rename.part);
-  const bool marks_omission = !bridge.column_default.empty();
   const auto changed = [](const std::string& column) { return differs_sql("NEW." + column, "OLD." + column); };
   const std::string token = "statement_timestamp() || ROW(NEW." + bridge.column + ")::text";
   const std::string has_value = "NEW." + bridge.column + " IS DISTINCT FROM NULL";
-  // The copy lacks the original's default, so SET ... = DEFAULT would write NULL.
-  const std::string no_default =
-      marks_omission && known.has_default
-          ? reject_write_sql(bridge.read_signal() + " = 'omitted'",
-                             "column " + new_name_of(rename) + " has no default until its rename is complete",
-                             "Write the value instead of DEFAULT.", "    ")
-          : "";
   // Before the backfill, old code may upsert the NULL that it has read from the copy. That looks like an omission, and
   // so arrives here as the original's default.
   const std::string keeps_original =
-      marks_omission ? changed(original)
-                     : fmt::format("({} OR OLD.{} IS NOT DISTINCT FROM NULL AND OLD.{} IS DISTINCT FROM NULL)",
-                                   changed(original), bridge.column, original);
+      accepts_null ? changed(original)
+                   : fmt::format("({} OR OLD.{} IS NOT DISTINCT FROM NULL AND OLD.{} IS DISTINCT FROM NULL)",
+                                 changed(original), bridge.column, original);
   return fmt::format(
              R"(  IF TG_NARGS = 0 THEN
     NEW.{copy} := NEW.{original};
@@ -113,7 +140,7 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
     syzygy_conflict := {signal} = {token}
       OR NEW.{copy} IS NOT DISTINCT FROM NULL AND OLD.{copy} IS DISTINCT FROM NULL AND NEW.{original} IS DISTINCT FROM NULL;
   ELSIF TG_OP = 'UPDATE' THEN
-{no_default}    IF {copy_changed} THEN
+{on_default}    IF {copy_changed} THEN
       syzygy_conflict := {keeps_original} AND {differ};
       NEW.{original} := NEW.{copy};
     END IF;
@@ -130,11 +157,11 @@ std::string rename_body(const Bridge& bridge, const Action& rename, const KnownC
 )",
              fmt::arg("copy", bridge.column), fmt::arg("original", original),
              fmt::arg("insert_conflict", insert_conflict), fmt::arg("signal", bridge.read_signal()),
-             fmt::arg("token", token), fmt::arg("no_default", no_default),
+             fmt::arg("token", token), fmt::arg("on_default", on_default),
              fmt::arg("copy_changed", changed(bridge.column)), fmt::arg("keeps_original", keeps_original),
              fmt::arg("differ", differs_sql("NEW." + original, "NEW." + bridge.column)),
-             fmt::arg("given", marks_omission ? "(" + has_value + " OR NOT " + bridge.was_omitted(bridge.column) + ")"
-                                              : has_value),
+             fmt::arg("given", accepts_null ? "(" + has_value + " OR NOT " + bridge.was_omitted(bridge.column) + ")"
+                                            : has_value),
              fmt::arg("set_token", bridge.set_signal(token)), fmt::arg("reset", bridge.set_signal("''"))) +
          reject_write_sql("syzygy_conflict",
                           "columns " + rename.part + " and " + new_name_of(rename) + " were given different values",
@@ -151,17 +178,29 @@ Bridge renaming_bridge(const Context& context, const Action& action) {
   bridge.type += " DEFAULT NULL";
   // Where NULL is a valid value, it does not show that the copy was omitted. A new NOT NULL waits for the deployment.
   const KnownColumn* initial = context.initial.column(action.object, action.part);
-  if (!known->not_null || (initial != nullptr && !initial->not_null))
-    bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
+  const bool accepts_null = !known->not_null || (initial != nullptr && !initial->not_null);
+  const std::string unmark = trigger_name('!', action, new_name_of(action), "unmark");
+  const bool has_released_steps =
+      context.options.has_written(trigger_name('!', action, new_name_of(action), "named")) &&
+      !context.options.has_written(unmark);
+  const bool assigns_default = may_have_default(context, *known) && !has_released_steps;
+  if (accepts_null || assigns_default) bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
   bridge.triggers.insert(bridge.triggers.begin(),
                          {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
                           {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
   bridge.declarations = "  syzygy_conflict boolean;\n";
   const bool compares = compares_with_default(context, *known);
   if (compares) bridge.declarations += "  syzygy_default record;\n";
+  std::string on_default;
+  if (assigns_default) {
+    on_default = assign_default(bridge, action.part);
+  } else if (accepts_null && known->has_default) {
+    on_default = reject_default(bridge, action);
+  }
   bridge.body =
-      rename_body(bridge, action, *known,
+      rename_body(bridge, action, accepts_null, on_default,
                   compares ? conflict_with_constant_default(action.part) : conflict_without_default(action.part));
+  if (assigns_default) clear_stale_marks(bridge, unmark);
   bridge.backfill = bridge.column + " = " + old_name;
   bridge.condition = same_value(bridge.column, old_name);
   bridge.repair = rename_repair(bridge.table, old_name, bridge.column);
@@ -218,15 +257,16 @@ bool renames_key(const Context& context, const Action& rename) {
 
 std::unexpected<Error> ask_about_renamed_key(const Context& context, const Action& rename) {
   std::vector<Fix> answers{stage_fix(
-      "if new code never uses ON CONFLICT on the new name, leave the key on the old name until old code has stopped",
+      "if new code never uses INSERT ... ON CONFLICT on the new name, move the key there after the deployment",
       Stage::kPostDeploy)};
   if (std::ranges::any_of(indexes_for_new_name(context, rename), &Dependent::is_unique))
     answers.push_back(stage_fix(std::string("if new code uses ON CONFLICT on the new name, give both names a unique "
-                                            "index; while both indexes exist, ") +
+                                            "index before the deployment; while both indexes exist, ") +
                                     kUpsertRace,
                                 Stage::kPreDeploy));
   return ask_about_bridge(context, "renames " + described(rename) + ", which is part of a unique key",
-                          "Does new code use INSERT ... ON CONFLICT on " + new_name_of(rename) + "?",
+                          "Should " + rename.object.name + "." + new_name_of(rename) +
+                              " get its unique key before or after the deployment?",
                           std::move(answers));
 }
 
@@ -299,7 +339,7 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   add_indexes_for_new_name(context, pieces, action, indexes);
   const bool lacks_indexes = indexes.empty() && context.schema.is_indexed(action.object, action.part);
   context.note("until the post-deploy migrations, " + new_name_of(action) + " lacks the " +
-               (lacks_indexes ? "indexes, " : "") + "constraints and default of " + action.part);
+               (lacks_indexes ? "indexes and " : "") + "constraints of " + action.part);
   // A library that reads the catalog needs the column list for a rename, and then names its columns.
   if (const OrmFacts facts = facts_of(context.options.orm); !facts.survives_new_result_type && !facts.reads_catalog) {
     context.note("a prepared SELECT * on " + describe(action.object) +

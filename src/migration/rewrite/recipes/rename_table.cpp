@@ -81,17 +81,35 @@ std::string no_more_open(const std::string& view, const std::string& table) {
                      as_sql_text(view), doubled(view), as_sql_text(table));
 }
 
-// A view's column takes its domain's default, which would hide the one that the table gives it.
-std::string same_defaults(const std::string& view, const std::string& table) {
+// `filter` continues the condition on the columns.
+std::string copy_defaults(const std::string& view, const std::string& table, const std::string& filter) {
   return fmt::format(R"(  FOR given IN
     SELECT attname, pg_get_expr(adbin, adrelid) AS value FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
       JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
-      WHERE attrelid = {1}::regclass AND typdefault IS NOT NULL AND attgenerated = ''
+      WHERE attrelid = {1}::regclass{2} AND attgenerated = ''
   LOOP
     EXECUTE format('ALTER VIEW %s ALTER COLUMN %I SET DEFAULT %s', {0}, given.attname, given.value);
   END LOOP;
 )",
-                     as_sql_text(view), as_sql_text(table));
+                     as_sql_text(view), as_sql_text(table), filter);
+}
+
+// Through a view without defaults, SET c = DEFAULT writes NULL, and a domain's default hides the table's. Released
+// versions prevented only the latter, and their steps stay as they are.
+std::string same_defaults(const Context& context, const Action& rename, const std::string& view,
+                          const std::string& table) {
+  std::string released = copy_defaults(view, table, " AND typdefault IS NOT NULL");
+  if (context.options.has_written(released)) return released;
+  // An earlier DROP DEFAULT may wait for the deployment. The view's copy would then block the DROP SEQUENCE after it.
+  std::string filter;
+  for (const Analysis& earlier : context.earlier()) {
+    for (const Action& action : earlier.actions) {
+      if (!action.is<op::DropDefault>() || !same_object(action.object, rename.object)) continue;
+      const KnownColumn* column = context.schema.column(rename.object, action.part);
+      if (column == nullptr || !column->has_default) filter += " AND attname <> " + as_sql_text(action.part);
+    }
+  }
+  return copy_defaults(view, table, filter);
 }
 
 // Rails renames a table's sequence with ALTER TABLE, and looks its name up. Released versions gave it a view.
@@ -127,7 +145,7 @@ Replacement rename_table(const Context& context, const Action& action, const Cla
   const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
   const std::string of_table = as_sql_text(table) + "::regclass";
   const std::string privileges =
-      granting_block(same_defaults(view, table) + same_owner(view, table) + no_more_open(view, table) +
+      granting_block(same_defaults(context, action, view, table) + same_owner(view, table) + no_more_open(view, table) +
                      copy_privileges("pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = " + of_table +
                                          " AND acl.grantee <> relowner",
                                      as_sql_text("ON " + view) + "::text") +

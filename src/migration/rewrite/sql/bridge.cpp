@@ -38,12 +38,13 @@ $syzygy_function$)",
     const std::string when =
         is_before ? fmt::format("{} IS DISTINCT FROM {}", read_signal(), kBackfillSignal) : trigger.after_if;
     sql += fmt::format(R"(;
-CREATE TRIGGER {0} {6} {1} ON {2} FOR EACH ROW
+CREATE TRIGGER {0} {6} {1} ON {2} FOR EACH {7}
   WHEN ({5}) EXECUTE FUNCTION {3}({4});
 ALTER TABLE {2} ENABLE ALWAYS TRIGGER {0})",
                        trigger.name, trigger.event, table, function,
-                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument), when,
-                       is_before ? "BEFORE" : "AFTER");
+                       trigger.argument.empty() ? "" : as_sql_text(trigger.argument),
+                       trigger.clears_mark ? is_marked() : when, is_before ? "BEFORE" : "AFTER",
+                       trigger.clears_mark ? "STATEMENT" : "ROW");
   }
   return sql;
 }
@@ -82,6 +83,8 @@ std::string Bridge::advice_to_abandon() const {
 std::string Bridge::marked_default(std::string_view value, std::string_view of_type) const {
   return fmt::format("CASE WHEN {} <> '' THEN ({})::{} END", set_signal("'omitted'"), value, of_type);
 }
+
+std::string Bridge::is_marked() const { return read_signal() + " = 'omitted'"; }
 
 // A partition that was attached later may lack the marked default.
 std::string Bridge::was_omitted(std::string_view marked_column) const {

@@ -20,6 +20,7 @@ struct Bridge {
     std::string event;
     std::string argument;
     std::string after_if = {};  // if given, it fires after the write, for the rows that meet this condition
+    bool clears_mark = false;   // it fires once before a statement, if an earlier one has left the mark of an omission
   };
 
   std::string table;
@@ -62,6 +63,7 @@ struct Bridge {
   // This one evaluates to `value` and sets the signal, which the first trigger must reset.
   [[nodiscard]] std::string marked_default(std::string_view value, std::string_view of_type) const;
   // Expressions for the function's body.
+  [[nodiscard]] std::string is_marked() const;
   [[nodiscard]] std::string was_omitted(std::string_view marked_column) const;
   [[nodiscard]] std::string read_signal() const;
   [[nodiscard]] std::string set_signal(std::string_view value) const;
