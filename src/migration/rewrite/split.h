@@ -66,7 +66,8 @@ struct SplitOptions {
   std::vector<Reverse> reverses = {};
   std::vector<Reverse> proposed_reverses = {};  // a note offers them where a copy has no way back
   FillAnswers fills = {};
-  Orm orm = Orm::kUnknown;  // see orm_of()
+  Orm orm = Orm::kUnknown;                // see orm_of()
+  std::optional<bool> rejects_null = {};  // as the project declares it; see declared_harm()
   Unreleased unreleased = {};
   bool batches_constants = true;  // see pieces/constant_fills.h
   // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.

@@ -55,5 +55,8 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   repeatables/objects.cpp repeatables/questions.cpp repeatables/repeatables.cpp
   drops/successors.cpp
   # Migrations that are programs
-  tool_steps/advice.cpp tool_steps/locks.cpp tool_steps/reads.cpp drops/programs.cpp loses_data/missed_writes.cpp)
+  tool_steps/advice.cpp tool_steps/locks.cpp tool_steps/reads.cpp drops/programs.cpp loses_data/missed_writes.cpp
+  # What concerns only some clients
+  common/large_numbers.cpp fails_release/rows_written_back.cpp verdict/client_rules.cpp
+  repeatables/order.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage PRIVATE fmt::fmt)

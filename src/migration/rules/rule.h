@@ -164,6 +164,7 @@ struct Subject {
   bool row_security_off = false;  // set by an earlier statement of the file: hidden rows are then an error
   Orm orm = Orm::kUnknown;
   bool staged_by_split = false;  // see is_staged_by_split()
+  bool rejects_null = false;     // see LintOptions
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }
@@ -189,7 +190,8 @@ class Report {
     ObjectName about = {};     // for a summary of several findings
     // Replaces `safe` with a form that keeps the migration's stage, which is nullopt if it is unknown.
     std::function<std::string(std::optional<Stage>)> safe_in_stage = {};
-    bool fails_on_any_row = false;  // an ignore comment would only move the failure to production
+    bool fails_on_any_row = false;   // an ignore comment would only move the failure to production
+    bool deferred_by_split = false;  // so in a migration whose stage is unknown, it runs after the deployment
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

@@ -35,6 +35,7 @@ extern const Rule kRenameView;
 extern const Rule kRequiredGeneratedColumn;
 extern const Rule kRevoke;
 extern const Rule kRowSecurity;
+extern const Rule kRowsWrittenBack;
 extern const Rule kSetNotNull;
 extern const Rule kViewLosesGrants;
 extern const Rule kBroadCleanup;

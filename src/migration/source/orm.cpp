@@ -17,21 +17,29 @@ OrmFacts facts_of(Orm orm) {
       return {.name = "Prisma",
               .rejects_null = RejectsNull::kAlways,
               .rejects_unknown_enum_value = true,
-              .casts_to_enum = true};
+              .casts_to_enum = true,
+              .large_numbers = LargeNumbers::kAsNumbers};
     case Orm::kSqlAlchemy:
-      return {.name = "SQLAlchemy", .rejects_unknown_enum_value = true, .reads_bigint_as_number = true};
+      return {.name = "SQLAlchemy", .rejects_unknown_enum_value = true, .large_numbers = LargeNumbers::kAsNumbers};
     case Orm::kRails:  // a model's enum does not fail on an unknown value, but reads it as nil
       return {.name = "Rails",
               .reads_catalog = true,
               .rejects_unknown_enum_value = true,
               .accepts_newer_history = true,
-              .reads_bigint_as_number = true};
+              .large_numbers = LargeNumbers::kAsNumbers};
     case Orm::kKnex:
-      return {.name = "Knex", .survives_new_result_type = true};
+      return {.name = "Knex",
+              .survives_new_result_type = true,
+              .large_numbers = LargeNumbers::kAsStrings,
+              .selects_star = true};
     case Orm::kTypeOrm:
-      return {.name = "TypeORM", .survives_new_result_type = true, .accepts_newer_history = true};
+      return {.name = "TypeORM",
+              .survives_new_result_type = true,
+              .accepts_newer_history = true,
+              .large_numbers = LargeNumbers::kAsStrings,
+              .renames_sequences = true};
     case Orm::kDrizzle:  // it keeps the statements on which the application calls prepare()
-      return {.name = "Drizzle"};
+      return {.name = "Drizzle", .large_numbers = LargeNumbers::kAsStringsIfSerial};
     case Orm::kHibernate:
       return {.name = "Hibernate",
               .rejects_null = RejectsNull::kInPrimitives,
@@ -39,7 +47,20 @@ OrmFacts facts_of(Orm orm) {
               .required_setting =
                   "set hibernate.jdbc.use_get_generated_keys=false, and ship that first. Otherwise an added or dropped "
                   "column fails one INSERT on each connection",
-              .reads_bigint_as_number = true};
+              .large_numbers = LargeNumbers::kAsNumbers};
+    case Orm::kJvm:  // JDBC accepts NULL
+      return {.large_numbers = LargeNumbers::kAsNumbers, .is_language = true};
+    case Orm::kGo:  // the scanner that sqlc generates for an enum accepts any string
+      return {.name = "Go",
+              .rejects_null = RejectsNull::kAlways,
+              .large_numbers = LargeNumbers::kAsNumbers,
+              .is_language = true};
+    case Orm::kRust:
+      return {.name = "Rust",
+              .rejects_null = RejectsNull::kAlways,
+              .rejects_unknown_enum_value = true,
+              .large_numbers = LargeNumbers::kAsNumbers,
+              .is_language = true};
   }
   std::unreachable();
 }
@@ -69,7 +90,8 @@ Orm orm_of(const Migration& migration, Orm of_project) {
   if (original.of_prisma) return Orm::kPrisma;
   if (original.checksum.starts_with(kDrizzleSum)) return Orm::kDrizzle;
   const std::vector<ToolRecord>& records = original.up.captured.records;
-  return records.empty() ? of_project : orm_of(records.front());
+  const Orm recorded = records.empty() ? Orm::kUnknown : orm_of(records.front());
+  return recorded == Orm::kUnknown ? of_project : recorded;
 }
 
 }  // namespace syzygy::migration

@@ -9,7 +9,20 @@
 
 namespace syzygy::migration {
 
-enum class Orm : std::uint8_t { kUnknown, kPrisma, kSqlAlchemy, kRails, kKnex, kTypeOrm, kDrizzle, kHibernate };
+enum class Orm : std::uint8_t {
+  kUnknown,
+  kPrisma,
+  kSqlAlchemy,
+  kRails,
+  kKnex,
+  kTypeOrm,
+  kDrizzle,
+  kHibernate,
+  // Only the language is known.
+  kJvm,
+  kGo,
+  kRust,
+};
 
 // `of_project` applies if the migration shows none; see project_orm.h.
 Orm orm_of(const Migration& migration, Orm of_project = Orm::kUnknown);

@@ -9,6 +9,8 @@
 #include "migration/rewrite/questions/stage_answers.h"
 #include "migration/rewrite/write/steps_binding.h"
 #include "migration/rewrite/write/steps_layout.h"
+#include "migration/rules/rules.h"
+#include "migration/rules/verdict/client_rules.h"
 #include "migration/source/project_orm.h"
 #include "migration/source/text.h"
 #include "migration/sql/white_space.h"
@@ -68,7 +70,8 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   options.writes_steps = writes_steps_;
   options.unreleased = unreleased_;
   if (of_.migration.steps_file) options.written_steps = of_.migration.steps_file->steps;
-  options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir));
+  options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir, written_));
+  options.rejects_null = migration::declared_harm(migration::kNullInRequiredColumn, of_.project.severities);
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;
   if (of_.schema.database) options.catalogue = &*of_.schema.database;

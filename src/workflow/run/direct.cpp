@@ -13,6 +13,7 @@
 #include "workflow/pending/local_database.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/run/backfill_wait.h"
+#include "workflow/run/backfill_worker.h"
 #include "workflow/run/dropped_data.h"
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/row_counts.h"
@@ -192,7 +193,7 @@ class DirectRun {
     request.run.round = claim.round;
     request.run.token = started.token;
     request.run.incarnation = claim.incarnation;
-    request.run.who = (config_.local ? "local: " : "break-glass: ") + claim.who;
+    request.run.who = (config_.rehearse ? "rehearsal: " : config_.local ? "local: " : "break-glass: ") + claim.who;
     request.run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
     request.run.empty_database = started.snapshot.is_of_empty_database();
     request.run.new_relations = applier::new_relations(started.snapshot, plan->steps);
@@ -213,10 +214,11 @@ class DirectRun {
     ended.by_this_process = summary.index > 0;
     if (ended.exit_code != kExitOk) return ended;
     if (config_.local && !plan->steps.empty()) warn_if_unwritten(plan->steps.back());
-    ended.message = direct_summary(config_, *plan) +
-                    (config_.local ? " in " + migrations_.describe()
-                                   : fmt::format(" (fencing token {}); the daemon records this run at the next join",
-                                                 started.token.value));
+    ended.message =
+        direct_summary(config_, *plan) +
+        (config_.local || config_.rehearse
+             ? " in " + migrations_.describe()
+             : fmt::format(" (fencing token {}); the daemon records this run at the next join", started.token.value));
     return ended;
   }
 
@@ -238,6 +240,18 @@ class DirectRun {
   const MigrateOptions& args_;
   const DirectPlanner& planner_;
 };
+
+// A copy has no worker. Backfills that an operator has paused or cancelled stay so.
+Attempt<void> complete_queued_backfills(const Context& context, Migrations& migrations) {
+  ActivityReporter activity(context.config);
+  const auto backfills = SYZYGY_TRY(from_plan(migrations.target().backfills()));
+  for (const history::BackfillRecord& backfill : backfills) {
+    if (!backfill.background || backfill.complete || backfill.control != history::BackfillControl::kRun) continue;
+    SYZYGY_TRY(work_on_backfills(context, {.step = backfill.step.id.value}, migrations.target(), activity,
+                                 migrations.known()));
+  }
+  return {};
+}
 
 // Whether the error is that the last applied migration was edited.
 bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migrations& migrations) {
@@ -263,6 +277,10 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
   Ended ended;
   do {
     ended = DirectRun(context, migrations, args, planner).run();
+    if (context.config.rehearse && context.config.revert_to.empty() && ended.exit_code == kExitOk) {
+      const auto completed = complete_queued_backfills(context, migrations);
+      if (!completed) ended = direct_end(completed.error().exit_code, completed.error().error.message);
+    }
   } while (backfills.runs_again(ended));
   update_tool_history(context, migrations, ended);
   ended.steps = step_reports(migrations.target());

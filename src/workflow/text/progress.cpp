@@ -6,6 +6,8 @@
 
 #include "address/address.h"
 #include "base/name.h"
+#include "migration/source/orm_facts.h"
+#include "migration/source/project_orm.h"
 #include "workflow/daemon/coded_messages.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/backfill_report.h"
@@ -75,7 +77,9 @@ void report_progress(Reporter& reporter, const std::string& step, const applier:
   }
 }
 
-bool may_have_prepared_statements(const Config& config, const migration::MigrationPlan& plan) {
+bool may_have_prepared_statements(const Config& config, std::span<const migration::Migration> directory,
+                                  const migration::MigrationPlan& plan) {
+  if (facts_of(migration::orm_of_directory(directory)).survives_new_result_type) return false;
   return plan.first_deployment_reason.empty() && address::kind_of(config.database) == address::Kind::kPostgres;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <string>
 
 #include "applier/applier.h"
@@ -19,7 +20,8 @@ v1::StepProgress to_proto(const std::string& step, std::size_t index, const appl
 void report_progress(Reporter& reporter, const std::string& step, const applier::Progress& progress);
 
 // Whether an application may have prepared statements that the plan can break. SQLite prepares them again by itself.
-bool may_have_prepared_statements(const Config& config, const migration::MigrationPlan& plan);
+bool may_have_prepared_statements(const Config& config, std::span<const migration::Migration> directory,
+                                  const migration::MigrationPlan& plan);
 
 // Reports progress, lost connections and applied steps. The arguments must outlive the observer. With
 // `has_clients`, it also says what to reconnect after a step that changes a type.

@@ -168,6 +168,7 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .blocking = !options.organize,
                               .severities = project.severities,
                               .released_with = project.released_with,
+                              .orm = options.orm,
                               .checkpoints = project.checkpoints};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
   std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });

@@ -6,16 +6,20 @@
 #include <array>
 #include <utility>
 
+#include "migration/rewrite/choose/column_defaults.h"
 #include "migration/rewrite/patterns/enum_replacement.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/pieces/follower_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
+#include "migration/rules/common/large_numbers.h"
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/common/type_family.h"
 #include "migration/rules/fails_release/text_to_enum.h"
 #include "migration/schema/types.h"
 #include "migration/source/orm_facts.h"
+#include "migration/sql/keywords.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::migration::recipes {
 namespace {
@@ -33,31 +37,87 @@ bool is_serial(const KnownColumn& column, std::span<const Analysis> migration) {
   return column.type.contains("serial") && std::ranges::none_of(migration, alters_sequence);
 }
 
+// Whether the action is all that its statement does, and all that the migration does to the column.
+bool stands_alone(const Context& context, const Action& action) {
+  const auto names_column = [&](const Statement& statement) {
+    return has_any_name(statement.text, {&action.part, 1}) && has_any_name(statement.text, {&action.object.name, 1});
+  };
+  return context.analysis.actions.size() == 1 && std::ranges::count_if(context.statements, names_column) <= 1;
+}
+
+// The statements that replace the column with one under a new name. Nullopt if they would lose a part of its
+// definition.
+std::optional<std::string> new_column_sql(const Context& context, const Action& action) {
+  const KnownColumn* old = context.schema.column(action.object, action.part);
+  if (old == nullptr || old->owns_sequence || old->generated || !stands_alone(context, action) ||
+      !context.schema.dependents_of(action.object, action.part).empty())
+    return std::nullopt;
+  const std::string table = context.table_of(action);
+  const std::string column = sql_name(action.part);
+  const std::string copy = sql_name(made_name({action.part, "new"}));
+  const ColumnType type = type_of(context.statement, action.position).value_or(ColumnType{});
+  std::string sql = fmt::format("ALTER TABLE {0} ADD COLUMN {1} {2}; UPDATE {0} SET {1} = {3}; ", table, copy,
+                                type.name + type.collation, using_of(context.statement, action).value_or(column));
+  if (old->has_default || old->took_default) {
+    const std::string value = earlier_default(context.options, context.directory, action.object, action.part);
+    if (value.empty()) return std::nullopt;
+    sql += fmt::format("ALTER TABLE {} ALTER COLUMN {} SET DEFAULT {}; ", table, copy, value);
+  }
+  if (old->not_null) sql += fmt::format("ALTER TABLE {} ALTER COLUMN {} SET NOT NULL; ", table, copy);
+  return sql + fmt::format("ALTER TABLE {} DROP COLUMN {};", table, column);
+}
+
 // A column with a new name suits both releases.
 Fix new_column_fix(const Context& context, const Action& action) {
-  const std::string column = sql_name(action.part);
-  return model_fix(
-      "use a new name; split then keeps both columns until old code has stopped. Before you split again, replace the "
-      "statement with",
-      fmt::format("ALTER TABLE {0} ADD COLUMN {1} {2}; UPDATE {0} SET {1} = {3}; ALTER TABLE {0} DROP COLUMN {4};",
-                  context.table_of(action), sql_name(made_name({action.part, "new"})),
-                  type_of(context.statement, action.position).value_or(ColumnType{}).name,
-                  using_of(context.statement, action).value_or(column), column));
+  const std::string advice = "use a new name; split then keeps both columns until old code has stopped. ";
+  if (const auto sql = new_column_sql(context, action))
+    return model_fix(advice + "Before you split again, replace the statement with", *sql);
+  return model_fix(advice +
+                   "Add the new column, and fill it with an UPDATE. Then give it the default, NOT NULL, indexes "
+                   "and constraints of the old column, and drop that one");
+}
+
+std::string converted_copy_of(const Action& action) { return made_name({action.part, "syzygy_new"}); }
+
+// Released versions widened every integer before the deployment, without a question. Their steps stay as they are.
+bool has_unasked_early_swap(const Context& context, const Action& action) {
+  const std::string copy = sql_name(converted_copy_of(action));
+  const std::string alter = "ALTER TABLE " + context.table_of(action);
+  const auto swaps_unasked = [&](const GeneratedStep& step) {
+    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(alter + " RENAME COLUMN " + copy) &&
+           split_answer_of(Dialect::kPostgres, step.up.text) != Stage::kPreDeploy;
+  };
+  const std::string type = type_of(context.statement, action.position).value_or(ColumnType{}).name;
+  return context.options.has_written(alter + " ADD COLUMN " + copy + " " + type) &&
+         std::ranges::any_of(context.options.written_steps, swaps_unasked);
+}
+
+std::unexpected<Error> ask_about_strings(const Context& context, const Action& action, std::string problem) {
+  return context.ask(
+      std::move(problem),
+      "Which release can read " + action.object.name + "." + action.part + " both as a number and as a string?",
+      {stage_fix("if new code accepts both, for example with Number(), convert after the deployment",
+                 Stage::kPostDeploy),
+       stage_fix("if old code accepts both, or a type parser returns numbers, convert before the deployment",
+                 Stage::kPreDeploy)});
 }
 
 // One column serves both releases, so one of them meets the other's type. Old code survives a wider type of the same
-// family. Whether new code survives the old type, only the author knows.
+// family, unless its driver returns that as a string. Whether new code survives the old type, only the author knows.
 Result<Stage> stage_of_swap(const Context& context, const Action& action) {
   const auto& changed = action.get<op::AlterColumnType>();
   if (context.answer == Stage::kPostDeploy || replaces_enum(changed)) return Stage::kPostDeploy;
   const KnownColumn* known = context.schema.column(action.object, action.part);
   const std::string from = known != nullptr ? known->type : "";
-  if (!changed.converts && is_wider_in_family(context.schema, from, changed.type)) return Stage::kPreDeploy;
+  const std::string strings = string_warning(context.options.orm, context.schema, from, changed.type);
+  const bool is_wider = !changed.converts && is_wider_in_family(context.schema, from, changed.type);
+  if (is_wider && (strings.empty() || has_unasked_early_swap(context, action))) return Stage::kPreDeploy;
   const bool keeps_values = !changed.converts && !type_change(context.schema, from, changed.type).narrows;
   if (keeps_values && context.answer == Stage::kPreDeploy) return Stage::kPreDeploy;
 
   const std::string changes =
       "changes the type of " + described(action) + (from.empty() ? "" : " from " + from) + " to " + changed.type;
+  if (is_wider) return ask_about_strings(context, action, changes + strings);
   // 950 cents fit a column of euros, so new code's statements would succeed, and USING would make them 95,000.
   if (changed.converts) {
     return context.ask(
@@ -73,7 +133,8 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
     fixes.push_back(stage_fix("if old code works with the new type, convert before the deployment", Stage::kPreDeploy));
   fixes.push_back(with_condition("if each release needs its own type", new_column_fix(context, action)));
   if (from.empty()) fixes.push_back(database_fix());
-  return context.ask(changes, "Which type can " + action.part + " have while old and new code both use the column?",
+  return context.ask(changes + strings,
+                     "Which type can " + action.part + " have while old and new code both use the column?",
                      std::move(fixes));
 }
 
@@ -213,9 +274,10 @@ void note_swap(const Context& context, const Action& action, Stage stage) {
                  "them again; behind PgBouncer, run RECONNECT");
   }
   const KnownColumn* known = context.schema.column(action.object, action.part);
-  if (action.get<op::AlterColumnType>().type == "int8" && (known == nullptr || is_integer(known->type)) &&
-      !facts_of(context.options.orm).reads_bigint_as_number) {
-    context.note("node-postgres and postgres.js return a bigint as a string, so " + described(action) +
+  if (facts_of(context.options.orm).large_numbers != LargeNumbers::kAsNumbers &&
+      becomes_string_in_node(context.schema, known != nullptr ? known->type : "",
+                             action.get<op::AlterColumnType>().type)) {
+    context.note("node-postgres and postgres.js return a bigint or a numeric as a string, so " + described(action) +
                  " changes from a number to a string for code that uses them");
   }
 }
@@ -244,7 +306,7 @@ Replacement change_type(const Context& context, const Action& action, const Clas
       is_pre(classified) && !context.answer && context.options.unreleased.distance_to(action.object, action.part) > 0;
   const Result<Stage> stage = is_unused ? Stage::kPreDeploy : stage_of_swap(context, action);
   const bool late = stage.value_or(Stage::kPostDeploy) == Stage::kPostDeploy;
-  const std::string copy = made_name({action.part, "syzygy_new"});
+  const std::string copy = converted_copy_of(action);
   const auto followers = SYZYGY_TRY(followers_of(context, action, copy, late));
 
   // An earlier SET NOT NULL of this migration waits for the deployment.

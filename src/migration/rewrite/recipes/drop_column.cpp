@@ -77,14 +77,27 @@ bool is_copied_back(const Context& context, const Action& action) {
                              [&](const std::string& value) { return has_any_name(value, {&action.part, 1}, 0); });
 }
 
-// Old code will read NULL from the required column. That is a question if its library is known to fail then.
-Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column) {
-  const OrmFacts facts = facts_of(context.options.orm);
-  if (facts.rejects_null_in(column.type)) {
+// A project can overrule a guess from its language, but not what its library is known to do.
+bool old_code_rejects_null(const SplitOptions& options, const KnownColumn& column) {
+  const OrmFacts facts = facts_of(options.orm);
+  const bool is_expected = facts.rejects_null_in(column.type);
+  return (is_expected && !facts.is_language) || options.rejects_null.value_or(is_expected);
+}
+
+// Whether the steps file already leaves NULL in the column until `drop`. Released versions asked fewer projects.
+bool has_written_null(const Context& context, const Action& action, const Piece& drop) {
+  return context.options.has_written(context.alter_column(action) + " DROP NOT NULL") &&
+         context.options.has_written(drop.text.empty() ? context.statement : drop.text);
+}
+
+// Old code will read NULL from the required column. That is a question if it would fail then.
+Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column, const Piece& drop) {
+  if (old_code_rejects_null(context.options, column) && !has_written_null(context, action, drop)) {
+    const std::string_view library = facts_of(context.options.orm).name;
     return ask_for_default(
         context, action,
-        fmt::format("drops {}, which old {} code requires in the rows that new code inserts", described(action),
-                    facts.name),
+        fmt::format("drops {}, which old {}{}code requires in the rows that new code inserts", described(action),
+                    library, library.empty() ? "" : " "),
         "Which value should old code find in " + action.part + " in the rows that new code inserts?",
         {default_fix("if old code never loads a row that new code has inserted, store NULL", action, "NULL")});
   }
@@ -120,7 +133,7 @@ Replacement drop_column(const Context& context, const Action& action, const Clas
   const bool is_exported = context.memory.exported.contains(apart_key(action.object, action.part));
   const auto given = is_exported ? "NULL" : context.given_default(action);
   if (!given && column != nullptr && !is_copied_back(context, action))
-    SYZYGY_TRY(announce_null(context, action, *column));
+    SYZYGY_TRY(announce_null(context, action, *column, *drop));
   if (given && !match_sql(*given, "NULL")) {
     SYZYGY_TRY(check_given_default(context, action, *given));
     pieces.push_back(drop_prelude(context, action, set_default_piece(context, Stage::kPreDeploy, action, *given)));

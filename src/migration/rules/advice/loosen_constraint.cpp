@@ -4,12 +4,21 @@
 namespace syzygy::migration {
 namespace {
 
+// Knex begins every alter() with DROP NOT NULL, whatever the column was and will be.
+void report_dropped_not_null(const Action& action, const Subject& subject, Report& report) {
+  const KnownColumn* before = subject.schema.column(action.object, action.part);
+  if (before != nullptr && !before->not_null) return;
+  const auto stays_optional = [table = action.object, name = action.part](const Schema& after) {
+    const KnownColumn* column = after.column(table, name);
+    return column == nullptr || !column->not_null;
+  };
+  report.add({.message = "drops NOT NULL from " + part_of(action) + ": readers may now see NULL",
+              .holds_after = stays_optional});
+}
+
 void check_loosen_constraint(const Action& action, const Subject& subject, Report& report) {
   if (action.object.kind != ObjectKind::kTable) return;
-  if (action.is<op::DropNotNull>()) {
-    report.add("drops NOT NULL from " + part_of(action) + ": readers may now see NULL");
-    return;
-  }
+  if (action.is<op::DropNotNull>()) return report_dropped_not_null(action, subject, report);
   if (!action.is<op::DropConstraint>()) return;
   const KnownConstraint* constraint = subject.schema.constraint(action.object, action.part);
   if (constraint == nullptr ||

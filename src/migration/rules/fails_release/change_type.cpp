@@ -1,3 +1,4 @@
+#include "migration/rules/common/large_numbers.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/common/type_family.h"
 #include "migration/rules/rules.h"
@@ -17,9 +18,11 @@ void check_change_type(const Action& action, const Subject& subject, Report& rep
                       " from a type that no migration defines, so old code may notice");
   }
   if (type_change(subject.schema, column->type, changed->type).narrows) return;  // narrow-type
-  if (!changed->converts && is_wider_in_family(subject.schema, column->type, changed->type)) return;
+  const std::string strings = string_warning(subject.orm, subject.schema, column->type, changed->type);
+  const bool is_wider = !changed->converts && is_wider_in_family(subject.schema, column->type, changed->type);
+  if (is_wider && (strings.empty() || subject.is_of_release(column->since))) return;
   report.add(changes + " from " + column->type + " to " + changed->type +
-             ", whose values old code may read, compare or compute with differently");
+             (is_wider ? strings : ", whose values old code may read, compare or compute with differently"));
 }
 
 }  // namespace
@@ -40,7 +43,8 @@ const Rule kChangeType{
     .despite_stage = true,
     .triggers =
         "ALTER COLUMN ... TYPE before the deployment, with a USING that computes new values or to a type of another "
-        "family: integer to numeric or text, json to jsonb. A wider integer, numeric or varchar is not reported.",
+        "family: integer to numeric or text, json to jsonb. A wider integer, numeric or varchar is not reported, "
+        "unless Knex, TypeORM or Drizzle would then return a string.",
     .why =
         "Operators and functions of the old type may be missing or give other results, and drivers return other "
         "values.",

@@ -10,10 +10,11 @@ namespace {
 
 void report_enum_value(const std::string& value, const ObjectName& type, const Subject& subject, Report& report) {
   const OrmFacts facts = facts_of(subject.orm);
+  const std::string name(facts.name);
+  const std::string reader = facts.is_language ? "old " + name + " code" : name + " in old code";
   report.add(
       {.message = "adds value " + value + " to " + describe(type) +
-                  (facts.rejects_unknown_enum_value ? ": " + std::string(facts.name) + " in old code cannot read it"
-                                                    : ", which old code may read"),
+                  (facts.rejects_unknown_enum_value ? ": " + reader + " cannot read it" : ", which old code may read"),
        .about = type});
 }
 
@@ -58,9 +59,9 @@ const Rule kNewEnumValue{
     .despite_stage = true,
     .triggers = "ALTER TYPE ... ADD VALUE, or a column gets another enum type that has more values.",
     .why =
-        "Once new code writes the value, old code reads it, also after a rollback. Prisma, SQLAlchemy and Hibernate "
-        "then fail the whole query, and Rails reads nil, so syzygy check asks in their projects. In others it "
-        "mentions the value in one line.",
+        "Once new code writes the value, old code reads it, also after a rollback. Prisma, SQLAlchemy, Hibernate and "
+        "Rust's drivers then fail the whole query, and Rails reads nil, so syzygy check asks in their projects. In "
+        "others it mentions the value in one line, unless you raise this rule in [lint.severity].",
     .safe = "Release the value and the model first, and write it only in the next release.",
     .fires = {{.sql = "ALTER TYPE mood ADD VALUE 'fine'",
                .seen = "SELECT count(*) = 1 FROM pg_enum WHERE enumlabel = 'fine'"}},

@@ -8,10 +8,14 @@ namespace {
 void check_null_in_required_column(const Action& action, const Subject& subject, Report& report) {
   const KnownColumn* column = action.is<op::SetNotNull>() ? subject.schema.column(action.object, action.part) : nullptr;
   if (column == nullptr || column->not_null || subject.is_of_release(column->since)) return;
+  if (subject.is_of_release(column->nullable_since)) return;  // old code requires it too
   const OrmFacts facts = facts_of(subject.orm);
-  if (facts.rejects_null != RejectsNull::kNever && !facts.rejects_null_in(column->type)) return;
-  report.add("requires " + part_of(action) + " only after the deployment, so new code can still read NULL there" +
-             (facts.rejects_null == RejectsNull::kNever ? "" : ", which fails in " + std::string(facts.name)));
+  const bool fails = facts.rejects_null_in(column->type);
+  if (facts.rejects_null == RejectsNull::kInPrimitives && !fails && !subject.rejects_null) return;
+  report.add({.message = "requires " + part_of(action) +
+                         " only after the deployment, so new code can still read NULL there" +
+                         (fails ? ", which fails in " + std::string(facts.name) : ""),
+              .deferred_by_split = true});
 }
 
 }  // namespace
@@ -37,11 +41,12 @@ const Rule kNullInRequiredColumn{
     .when = When::kAfterDeployment,
     .despite_stage = true,
     .triggers =
-        "SET NOT NULL on an existing column after the deployment. syzygy check reports it only in Prisma and Hibernate "
-        "projects.",
+        "SET NOT NULL on an existing column after the deployment. syzygy check asks in Prisma, Hibernate, Go and Rust "
+        "projects, and in any project that raises this rule in [lint.severity]. In those projects, syzygy split also "
+        "asks for a default when a required column is dropped.",
     .why =
         "Old code can write NULL until it is gone. Prisma fails a query that returns NULL for a required field, and "
-        "Hibernate does so for a field of a primitive type.",
+        "Hibernate does so for a field of a primitive type. Go and Rust fail unless the field has an optional type.",
     .safe = "Write a value in every row in one release, and require the column in the next.",
     .fires = {{.sql = R"sql(-- syzygy:stage post_deploy
 UPDATE orders SET note = '' WHERE note IS NULL;

@@ -54,7 +54,8 @@ const Rule kPreparedResultType{
                .changes_model = true,
                .if_no = "to avoid every error",
                .if_yes = "if the driver prepares nothing or retries, or you reconnect the application after the "
-                         "migration, accept that those statements fail until they are prepared again"},
+                         "migration, accept that those statements fail until they are prepared again (binary COPY "
+                         "needs a reconnect)"},
     .about_meaning = true,
     .despite_stage = true,
     .triggers =
@@ -63,7 +64,9 @@ const Rule kPreparedResultType{
     .why =
         "A statement that was prepared earlier and returns the value fails with \"cached plan must not change result "
         "type\" until it is prepared again. Many drivers and connection poolers prepare statements automatically. A "
-        "prepared SELECT * also fails after a column is added or dropped, which this rule does not report.",
+        "prepared SELECT * also fails after a column is added or dropped, which this rule does not report. Binary "
+        "COPY, such as CopyFrom in pgx, keeps sending the old type, and fails until its connection is replaced, even "
+        "if the driver retries other statements.",
     .safe =
         "Reconnect the application and its pooler (PgBouncer: RECONNECT) after the migration, or make the driver "
         "prepare again after SQLSTATE 0A000. If it already does, or prepares nothing, turn this rule off in "

@@ -160,7 +160,8 @@ class File {
                     .others_have_down = others_have_down,
                     .assume_required = options_.assume_required,
                     .orm = orm_of(migration_, options_.orm),
-                    .staged_by_split = is_staged_by_split(options_.dialect, migration_, options_.stages)};
+                    .staged_by_split = is_staged_by_split(options_.dialect, migration_, options_.stages),
+                    .rejects_null = options_.rejects_null};
     std::size_t begun = 0;  // statements
     Drops dropped;
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
@@ -531,9 +532,9 @@ class File {
   }
 
   void tell_what_holds(std::optional<Stage> stage) {
-    const bool after = stage == Stage::kPostDeploy && !options_.one_phase;
-    const auto holds = [&](When when) { return when == When::kAlways || after == (when == When::kAfterDeployment); };
     for (PendingFinding& pending : pending_findings_) {
+      const bool after = (stage ? stage == Stage::kPostDeploy : pending.entry.deferred_by_split) && !options_.one_phase;
+      const auto holds = [&](When when) { return when == When::kAlways || after == (when == When::kAfterDeployment); };
       if (!holds(pending.rule->when) || !holds(pending.entry.when)) continue;
       if (pending.entry.needs_stage && !stage) continue;
       if (pending.entry.holds_after && !pending.entry.holds_after(schema_)) continue;

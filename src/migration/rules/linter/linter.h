@@ -44,6 +44,7 @@ struct LintOptions {
   // them.
   std::vector<Migration> repeatables = {};
   LintCheckpoints* checkpoints = nullptr;  // optional; they change no result
+  bool rejects_null = false;               // the project declares that NULL fails in a column of any type
 };
 
 // A statement of a migration that has a steps file, as its author wrote it.

@@ -10,13 +10,16 @@
 namespace syzygy::migration {
 namespace {
 
-// The same kind of change to the same part, or the helper of a column that the author's UPDATE fills.
+// The same kind of change to the same part, or the helper of a column that the author fills, converts or renames.
 bool stands_for(const Action& generated, const Action& written) {
   if (!same_object(generated.table(), written.table())) return false;
   if (written.is<op::Update>() && generated.is<op::AddColumn>()) {
     return std::ranges::any_of(
         columns_of(written), [&](const std::string& column) { return generated.part.starts_with(column + "_syzygy"); });
   }
+  if (written.is<op::AlterColumnType>() && generated.is<op::AddColumn>())
+    return generated.part == written.part + "_syzygy_new";
+  if (written.is<op::RenameColumn>() && generated.is<op::AddColumn>()) return generated.part == new_name_of(written);
   return generated.operation.index() == written.operation.index() && generated.part == written.part &&
          std::ranges::equal(columns_of(generated), columns_of(written));
 }

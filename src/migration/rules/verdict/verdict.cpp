@@ -12,9 +12,9 @@
 #include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/tool_steps/locks.h"
+#include "migration/rules/verdict/client_rules.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/rules/verdict/waivers.h"
-#include "migration/source/orm_facts.h"
 #include "migration/source/steps.h"
 #include "migration/sql/split_output.h"
 
@@ -37,19 +37,11 @@ struct Judged {
   [[nodiscard]] bool can_be_stopped() const { return !has_begun && !predates_stages(); }
 };
 
-// Nullopt unless the rule is about only some libraries.
-std::optional<bool> harms_client(const Rule& rule, const OrmFacts& facts) {
-  if (&rule == &kNewEnumValue) return facts.rejects_unknown_enum_value;
-  if (&rule == &kTextToEnum) return facts.casts_to_enum;
-  if (&rule == &kNullInRequiredColumn) return facts.rejects_null != RejectsNull::kNever;
-  return std::nullopt;
-}
-
-bool is_objection(const Finding& finding, const Judged& judged, Orm of_project) {
+bool is_objection(const Finding& finding, const Judged& judged, const VerdictOptions& options) {
   const Rule& rule = *finding.rule;
   const StageDecision& decision = judged.decision;
   if (finding.ignored_because) return false;
-  if (!harms_client(rule, facts_of(orm_of(*judged.migration, of_project))).value_or(true)) return false;
+  if (!concerns_client(rule, orm_of(*judged.migration, options.orm), options.severities)) return false;
   if (rule.ruling.only_before_deployment && decision.stage != Stage::kPreDeploy) return false;
   switch (rule.consequence) {
     case Consequence::kAdvice:
@@ -107,7 +99,7 @@ std::optional<Objection> objection_to(const Finding& finding, const Judged& judg
   const bool listed = options.list_answered && judged.waiver == Waiver::kQuestions &&
                       rule.consequence == Consequence::kFailsRelease &&
                       !is_answered(finding, Waiver::kNone, options.stages);
-  if (!is_objection(finding, judged, options.orm) || (answered && !listed)) return std::nullopt;
+  if (!is_objection(finding, judged, options) || (answered && !listed)) return std::nullopt;
   const Ruling& ruling = rule.ruling;
   Objection objection;
   objection.consequence = rule.consequence;
@@ -203,6 +195,7 @@ LintOptions hazards_only(const VerdictOptions& options) {
   lint_options.stages = options.stages;
   lint_options.quit = options.quit;
   lint_options.orm = options.orm;
+  lint_options.rejects_null = declared_harm(kNullInRequiredColumn, options.severities).value_or(false);
   lint_options.checkpoints = options.checkpoints;
   lint_options.one_plan = true;
   lint_options.repeatables = options.repeatables;
@@ -219,7 +212,7 @@ LintOptions hazards_only(const VerdictOptions& options) {
       lint_options.severities.emplace(id, Severity::kOff);
     } else if (given != options.severities.end() && (blocks || rule->ruling.setting == AnsweringSetting::kSeverity)) {
       lint_options.severities.insert(*given);
-    } else if (harms_client(*rule, {}).has_value()) {  // `lint` has them off
+    } else if (is_client_rule(*rule)) {
       lint_options.severities.emplace(id, Severity::kWarning);
     }
   }
