@@ -1,7 +1,9 @@
 #include "applier/replicas.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <iterator>
+#include <optional>
 
 #include "applier/progress.h"
 #include "db/pacing.h"
@@ -25,12 +27,65 @@ Result<void> check_follows(db::Driver& replica, db::Driver& primary) {
                      ". Correct the URL, or leave it out: logical subscribers do not receive schema changes.");
 }
 
-// "" if it has replayed the log up to `position`.
-std::string why_behind(db::Driver& replica, db::Driver& primary, std::uint64_t position) {
+// Aurora, for example, has no functions for the position of the log.
+bool is_refusal(const db::SqlError& error) {
+  return error.kind == db::SqlError::Kind::kRefused || error.kind == db::SqlError::Kind::kPermissionDenied;
+}
+
+// How far the primary has come.
+struct ReplayGoal {
+  std::optional<std::uint64_t> log_position;  // nullopt if the server refuses to tell
+  std::string history_table;
+  std::string application;
+  std::uint64_t history_row = 0;  // the application's newest; each step, and each revert, ends by adding one
+};
+
+// 0 if there is none.
+db::Sql<std::uint64_t> newest_history_row(db::Driver& server, const ReplayGoal& goal) {
+  const bool has_history = SYZYGY_TRY(server.has_table(goal.history_table));
+  if (!has_history) return 0;
+  const db::Rows rows = SYZYGY_TRY(server.query(
+      "select coalesce(max(seq), 0) from " + goal.history_table + " where application = $1", {goal.application}));
+  return std::strtoull(rows.front()[0].c_str(), nullptr, 10);
+}
+
+db::Sql<ReplayGoal> read_goal(db::Driver& primary, const std::string& application) {
+  ReplayGoal goal{std::nullopt, primary.table("history"), application};
+  const auto position = primary.replication()->log_position();
+  if (!position && !is_refusal(position.error())) return std::unexpected(position.error());
+  if (position) goal.log_position = *position;
+  goal.history_row = SYZYGY_TRY(newest_history_row(primary, goal));
+  return goal;
+}
+
+// "" if the replica has reached the goal.
+db::Sql<std::string> lag_of(db::Driver& replica, const ReplayGoal& goal) {
+  if (const auto& position = goal.log_position) {
+    const auto replayed = replica.replication()->log_position();
+    if (replayed)
+      return *replayed >= *position ? "" : "it is " + std::to_string(*position - *replayed) + " bytes behind";
+    if (!is_refusal(replayed.error())) return std::unexpected(replayed.error());
+  }
+  const std::uint64_t row = SYZYGY_TRY(newest_history_row(replica, goal));
+  return row >= goal.history_row ? "" : "its history lacks the latest migration";
+}
+
+std::string why_behind(db::Driver& replica, db::Driver& primary, const ReplayGoal& goal) {
   if (auto follows = check_follows(replica, primary); !follows) return follows.error().message;
-  const auto replayed = replica.replication()->log_position();
-  if (!replayed) return replayed.error().message;
-  return *replayed >= position ? "" : "it is " + std::to_string(position - *replayed) + " bytes behind";
+  const auto lag = lag_of(replica, goal);
+  return lag ? *lag : lag.error().message;
+}
+
+// Whether `migrate` could wait for it.
+Result<void> check_awaitable(db::Driver& replica, db::Driver& primary) {
+  SYZYGY_TRY(check_follows(replica, primary));
+  const auto goal = read_goal(primary, "");
+  if (!goal) return std::unexpected(db::to_error(goal.error(), primary, "read the history"));
+  const auto lag = lag_of(replica, *goal);
+  if (lag) return {};
+  return failure(ErrorCode::kPermissionDenied, "REPLICA_BEHIND",
+                 "cannot tell whether " + replica.describe() + " has caught up: " + lag.error().message +
+                     ". Connect to it as a role that can read " + goal->history_table + ".");
 }
 
 }  // namespace
@@ -88,12 +143,12 @@ Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& optio
                              const std::stop_token& stop) {
   if (all_.empty() || primary.replication() == nullptr) return {};
   SYZYGY_TRY(primary.connect());
-  const auto position = primary.replication()->log_position();
-  if (!position) return std::unexpected(db::to_error(position.error(), primary, "read the position of the log"));
+  const auto goal = read_goal(primary, options.application);
+  if (!goal) return std::unexpected(db::to_error(goal.error(), primary, "read the position of the primary"));
   const auto began = db::Steady::now();
   Duration report_at{1'000};
   for (Replica& replica : all_) {
-    for (std::string why; !(why = why_behind(*replica.db, primary, *position)).empty();) {
+    for (std::string why; !(why = why_behind(*replica.db, primary, *goal)).empty();) {
       const Duration waited = db::since(began);
       const std::string name = replica.db->describe();
       if (waited >= report_at) {
@@ -116,7 +171,7 @@ Result<void> Replicas::await(db::Driver& primary, const db::TargetOptions& optio
 std::vector<db::Finding> Replicas::diagnose(db::Driver& primary) {
   std::vector<db::Finding> findings;
   for (Replica& replica : all_) {
-    const auto follows = check_follows(*replica.db, primary);
+    const auto follows = check_awaitable(*replica.db, primary);
     findings.push_back({"replica", follows.has_value(),
                         follows ? replica.db->describe() + " follows the primary" : follows.error().message, ""});
   }

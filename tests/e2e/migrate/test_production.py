@@ -412,6 +412,23 @@ class StandbyTest(ApplierTest):
         self.migrate("--replica", self.url(delayed.port), "--replica", self.url(prompt.port), m0002_note=ADD_NOTE)
         self.assertEqual([self.columns(server=standby) for standby in (delayed, prompt)], [["id", "note"]] * 2)
 
+    def test_success_waits_for_the_history_where_the_position_of_the_log_is_refused(self) -> None:
+        self.migrate_as_owner()
+        self.execute("CREATE ROLE outsider LOGIN")
+        standby = self.standby()
+        replica = ("--replica", self.url(standby.port))
+        self.execute("REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn, pg_last_wal_replay_lsn FROM PUBLIC")
+        for files, columns in (({"m0001_items": ITEMS}, ["id"]), ({"m0002_note": ADD_NOTE}, ["id", "note"])):
+            standby.link.silence()
+            run = self.start_migrate(*replica, **files)
+            wait_until("the run waits, or ends", lambda run=run: "its history lacks" in run.output() or not run.running())
+            self.assertTrue(run.running(), run.output())
+            standby.link.resume()
+            self.assertEqual((run.wait(), self.columns(server=standby)), (0, columns), run.output())
+        doctor = ("doctor", "--target", self.site.target, "--daemon", daemon.grpc, "--database", self.url())
+        self.assertIn("follows the primary", syzygy(*doctor, *replica).out)
+        self.assertIn("a role that can read", syzygy(*doctor, "--replica", replica[1].replace(self.role, "outsider")).out)
+
     def test_doctor_lists_standbys_and_publications(self) -> None:
         self.migrate(m0001_items=ITEMS)
         self.execute("CREATE PUBLICATION warehouse_feed FOR TABLE items")
