@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/join.h"
 #include "base/text_decoding.h"
 
 namespace syzygy::cli {
@@ -315,16 +316,25 @@ std::string unknown_key(const toml::table& file, const std::map<std::string, std
     const std::string key(node.str());
     if (key == "stages" || std::ranges::count(kProjectKeys, key) > 0) continue;
     if (const auto section = keys.find(key); section != keys.end() && value.is_table()) {
+      std::vector<std::string> misplaced;  // as by appending to the file
       for (const auto& [inner, unused] : *value.as_table()) {
-        if (key == "lint" && inner.str() == "severity") continue;
-        if (key == "capture" && std::ranges::count(kToolKeys, inner.str()) > 0) continue;
-        if (std::ranges::count(kProjectKeys, inner.str()) > 0) {
-          return std::string(inner.str()) + " is under [" + key + "] in syzygy.toml; move it to the first line";
+        const std::string name(inner.str());
+        if (key == "lint" && name == "severity") continue;
+        if (key == "capture" && std::ranges::count(kToolKeys, name) > 0) continue;
+        const bool is_of_command = section->second.contains(name);
+        if (std::ranges::count(kProjectKeys, name) > 0 || (!is_of_command && all.contains(name))) {
+          misplaced.push_back(name);
+        } else if (!is_of_command) {
+          return "the key " + name + " under [" + key + "] in syzygy.toml is not known; see syzygy " + key +
+                 " --help-all";
         }
-        if (!section->second.contains(std::string(inner.str()))) {
-          return "the key " + std::string(inner.str()) + " under [" + key +
-                 "] in syzygy.toml is not known; see syzygy " + key + " --help-all";
-        }
+      }
+      if (!misplaced.empty()) {
+        // Every command accepts this key, so it would stay behind without an error.
+        if (value.as_table()->contains("regions")) misplaced.emplace_back("regions");
+        const bool is_single = misplaced.size() == 1;
+        return join_text(misplaced, ", ") + (is_single ? " is" : " are") + " under [" + key +
+               "] in syzygy.toml; move " + (is_single ? "it to the first line" : "them to the top of the file");
       }
       continue;
     }

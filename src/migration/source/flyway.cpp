@@ -228,10 +228,14 @@ Result<std::string> filled(const SourceFile& file, const FlywaySettings& setting
   const auto line = 1 + std::count(file.text.begin(), file.text.begin() + static_cast<std::ptrdiff_t>(offset), '\n');
   const std::string name = what.substr(std::min(placeholders.prefix.size(), what.size()));
   const bool changes = to_lower(name).starts_with(to_lower(built_in));
+  const bool forces_rerun =
+      parse(file.name)->prefix == 'R' && to_lower(name).starts_with(to_lower(built_in + "timestamp"));
+  const std::string rerun =
+      forces_rerun ? ". The file then runs only when its text changes, not at every deployment" : "";
   return bad_line(
       "MIGRATIONS_FORMAT", file, static_cast<std::size_t>(line),
       "\"" + escape_controls(what) + "\" is a placeholder of Flyway that " + why +
-          (changes ? " here, since it would differ from region to region; write it out"
+          (changes ? " here, since it would differ from region to region; write it out" + rerun
                    : "; give it with --placeholder NAME=VALUE, as flyway.placeholders.NAME in flyway.conf, or as "
                      "FLYWAY_PLACEHOLDERS_NAME, or, if it is literal text, write placeholderReplacement=false into " +
                          escape_controls(base_name(file.name)) + ".conf"));

@@ -38,6 +38,16 @@ class DownMigrations(ProjectTest):
                 self.ends(0, project.run("redo"), "1 reverted, 1 applied")
         self.ends(0, project.run("explain", "exposed-down"), "Drizzle")
 
+    def test_the_advised_marker_is_that_of_the_tool(self):
+        for tool, up, down in (
+            ("goose", "-- +goose Up", "-- +goose Down"),
+            ("sql-migrate", "-- +migrate Up", "-- +migrate Down"),
+            ("tern", "", "---- create above / drop below ----"),
+        ):
+            with self.subTest(tool):
+                project = self.directory(tool, m0001_users=f"{up}\n{TABLE}{down}\n{DOWN}", m0002_pets=f"{up}\nCREATE TABLE pets (id int);")
+                self.assertIn(f"Add one below {down}. An empty", project.run("lint", "migrations").out)
+
     def test_no_advice_names_the_marker(self):
         for tool, advice in (("drizzle", "NAME.down.sql"), ("supabase", "Supabase has none")):
             project = self.directory(tool, m0001_users=TABLE)
@@ -48,6 +58,15 @@ class DownMigrations(ProjectTest):
 
 
 class Settings(ProjectTest):
+    def test_keys_that_were_appended_below_a_section(self):
+        project = self.project(m0001_users=TABLE)
+        (project.root / "syzygy.toml").write_text('[capture]\nrun = "true"\ntarget = "shop"\nregions = ["eu"]\nhold = "2h"\n')
+        self.ends(2, project.run("plan", "migrations"), "hold, target, regions are under [capture] in syzygy.toml; move them")
+
+    def test_a_repeatable_file_that_flyway_runs_every_time(self):
+        project = self.project(mV1__users=TABLE, mR__grants="-- ${flyway:timestamp}\nSELECT 1;")
+        self.ends(65, project.run(*LOCAL), "then runs only when its text changes")
+
     def test_flyways_default_schema_is_not_guessed(self):
         project = self.project(True, mV1__users=TABLE + "INSERT INTO users VALUES (1);")
         project.sql("CREATE SCHEMA postgres; CREATE TABLE public.users AS SELECT 2 AS id")  # "$user" comes first

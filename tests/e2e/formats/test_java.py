@@ -38,6 +38,8 @@ class Locations(JavaProject):
         for files in (
             {PROPERTIES: "spring.flyway.locations = classpath:sql/common,\\\r\n  classpath:/sql/{vendor}\r\n#flyway.locations=sql"},
             {PROPERTIES: "spring.flyway.locations[0]=sql.common\nspring.flyway.locations[1]=sql/${DB:postgresql}"},
+            {PROPERTIES: "\ufeffspring.flyway.locations=sql/?o*"},
+            {YAML: "\ufeffspring.flyway.locations: sql/?o*"},
             {PROPERTIES: "quarkus.flyway.locations=sql/*o*\n%dev.quarkus.flyway.locations=sql"},
             {PROPERTIES: "spring.flyway.locations=sql", f"{RESOURCES}/application-prod.yaml": "spring.flyway.locations: sql/?o*"},
             {YAML: "spring:\n  jpa:\n    a: b\n  flyway:\n    locations:\n    - classpath:sql/common # all\n    - 'sql/postgresql'\nb: c"},

@@ -38,20 +38,42 @@ constexpr std::array kNoTransactionSyntax = {
     NoTransactionSyntax{"supabase", "-- alone in its file, which then runs outside of a transaction", "", false},
 };
 
+struct DownSyntax {
+  std::string_view format;
+  std::string_view preposition;
+  std::string_view place;
+};
+
+constexpr std::string_view kOutsideDirectory = "outside this directory, since ";
+constexpr std::array kDownSyntax = {
+    DownSyntax{"goose", "below ", "-- +goose Down"},
+    DownSyntax{"dbmate", "below ", "-- migrate:down"},
+    DownSyntax{"sql-migrate", "below ", "-- +migrate Down"},
+    DownSyntax{"node-pg-migrate", "below ", "-- Down Migration"},
+    DownSyntax{"tern", "below ", "---- create above / drop below ----"},
+    DownSyntax{"drizzle", "in ", "a file NAME.down.sql beside it"},
+    DownSyntax{"golang-migrate", "in ", "a file NAME.down.sql beside NAME.up.sql"},
+    DownSyntax{"sqlx", "in ", "a file NAME.down.sql beside NAME.up.sql"},
+    DownSyntax{"prisma", "in ", "a file down.sql beside it"},
+    DownSyntax{"diesel", "in ", "a file down.sql beside it"},
+    DownSyntax{"flyway", "in ", "a file whose name has U in place of V"},
+    DownSyntax{"supabase", kOutsideDirectory, "Supabase has none"},
+    DownSyntax{"atlas", kOutsideDirectory, "Atlas has none"},
+    DownSyntax{"refinery", kOutsideDirectory, "refinery has none"},
+};
+
 // Replaces the parenthesis, or else the rest of the sentence, that recommends our down section.
 std::string without_down_mark(std::string_view format, std::string advice) {
   const std::size_t mark = advice.find(kDownMark);
-  if (mark == std::string::npos || (format != "drizzle" && format != "supabase")) return advice;
-  const bool has_files = format == "drizzle";
+  const auto own = std::ranges::find(kDownSyntax, format, &DownSyntax::format);
+  if (mark == std::string::npos || own == kDownSyntax.end()) return advice;
   if (const auto close = advice.find(')', mark); mark > 0 && advice[mark - 1] == '(' && close != std::string::npos) {
-    return advice.replace(mark, close - mark, has_files ? "a file NAME.down.sql beside it" : "Supabase has none");
+    return advice.replace(mark, close - mark, own->place);
   }
   const std::size_t below = advice.find("below " + std::string(kDownMark));
   if (below == std::string::npos) return advice;
   const std::size_t end = std::min({advice.find(". ", mark), advice.find(", and", mark), advice.size()});
-  return advice.replace(
-      below, end - below,
-      has_files ? "in a file NAME.down.sql beside it" : "outside this directory, since Supabase has none");
+  return advice.replace(below, end - below, std::string(own->preposition).append(own->place));
 }
 
 std::string with_own_outside_mark(std::string_view format, std::string_view advice) {

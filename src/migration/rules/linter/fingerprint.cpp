@@ -196,6 +196,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      " moves its data beside the SQL, as psql does it; a migration cannot: write INSERT"},
     // Hints that the released messages did not have.
     {"; keep only one of them", ""},
+    {". The file then runs only when its text changes, not at every deployment", ""},
     {". Once restored, a pending migration will run", ""},
     {"; move it below that line", ""},
     {"; add it after the statement", ""},

@@ -8,6 +8,7 @@
 
 #include "base/escaping.h"
 #include "base/text.h"
+#include "base/text_decoding.h"
 #include "migration/source/files.h"
 #include "migration/source/java/location_settings.h"
 #include "migration/source/java/modules.h"
@@ -33,7 +34,8 @@ std::vector<std::string> settings_files() {
 }
 
 std::string setting_in(const fs::path& file) {
-  const std::string text = read_bytes(file).value_or("");
+  const std::string bytes = read_bytes(file).value_or("");
+  const std::string text = decode_text(bytes).value_or(bytes);
   const std::string ending = file.extension().string();
   if (ending == ".properties" || ending == ".conf") return locations_in_properties(text);
   if (ending == ".yml" || ending == ".yaml") return locations_in_yaml(text);
