@@ -291,6 +291,13 @@ class Schedule(TwoRegions):
         self.assertEqual(self.post_deploy("us", "head", "pending")["steps_done"], 0)
         self.assertEqual(self.applied(), AFTER_THE_DROP)
 
+    def test_a_run_that_waits_applies_what_becomes_ready(self):
+        self.shop.release("head", "v2")
+        run = self.shop.start("eu", "head", "migrate", "--post-deploy", "--timeout", "20s")
+        wait_until("the run waits", lambda: "waiting until eu" in run.output())
+        self.gate("--resume")
+        self.assertEqual((run.wait(), self.applied()), (0, AFTER_THE_DROP), run.output())
+
     def test_a_run_that_would_vote_applies_what_is_ready_although_its_plan_is_refused(self):
         weight, drop = "ALTER TABLE parcels ADD COLUMN weight int;", "ALTER TABLE parcels DROP COLUMN weight;"
         self.shop.release("head", "v2", m0004_weight=weight, m0005_weight=drop)
