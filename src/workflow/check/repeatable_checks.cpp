@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "migration/plan/stage_decider.h"
+#include "migration/rules/repeatables/order.h"
 #include "migration/rules/repeatables/questions.h"
 #include "migration/rules/repeatables/repeatables.h"
 #include "migration/source/steps.h"
@@ -63,6 +64,8 @@ std::vector<CheckProblem> check_repeatables(const Config& config, const std::vec
   if (release.empty()) return problems;
   for (migration::Diagnostic& one : repeatables::judge(dialect, migrations, earlier, release))
     problems.push_back({kRepeatableConflict, std::move(one)});
+  for (migration::Diagnostic& question : repeatables::judge_order(dialect, migrations, release))
+    problems.push_back({kRepeatableConflict, std::move(question)});
   if (config.migrates_at_startup != true) return problems;
   for (const auto& [one, stage] : release) {
     const bool is_edit = one->repeatable && std::ranges::count(earlier, one->name, &migration::Migration::name) > 0;

@@ -58,7 +58,38 @@ class Branch(ProjectTest):
             self.assertEqual(self.app.sql(query), fresh.sql(query))
 
 
+class FlywaysOrder(Branch):
+    def test_the_advised_name_ships(self):
+        self.start(True)
+        name = advice(self.asks("Syzygy runs R__search2.sql before R__search.sql", "1 problem", R__search2=TOP), "R__search_then")
+        (self.app.dir / "R__search2.sql").rename(self.app.dir / name)
+        self.ships()
+
+    def test_a_merged_file_can_be_renamed(self):
+        self.start(R__search2=TOP)
+        self.passes(V2__guest="CREATE TABLE guest (id int);")
+        self.asks("R__search_then_search2.sql", R__search=view() + AGAIN)
+        (self.app.dir / "R__search2.sql").rename(self.app.dir / "R__search_then_search2.sql")
+        self.passes()
+
+    def test_only_an_order_that_may_fail_is_reported(self):
+        self.start()
+        self.passes(R__search2=FEE, R__t9=TOP, R__t10="CREATE OR REPLACE VIEW best AS SELECT id FROM top;")
+        grant = "GRANT SELECT ON ALL TABLES IN SCHEMA public TO PUBLIC;"
+        asked = self.asks("runs R__t8.sql before R__t10.sql", R__t8=grant)
+        self.passes(R__t8=advice(asked, "-- syzygy:ignore").replace("REASON", "best is private") + "\n" + grant)
+
+
 class AdviceShips(Branch):
+    def test_a_stage_does_not_accept_lost_grants(self):
+        grant = "GRANT SELECT ON ALL TABLES IN SCHEMA public TO PUBLIC;\n"
+        self.start(True, R__usage=grant)
+        narrower = POST + DROP + view("id, title")
+        self.asks("view-loses-grants", R__search=narrower, R__usage=grant + AGAIN)
+        self.ends(0, self.app.run("migrate", "--local", "--pre-deploy", "--plan"))
+        self.ships(R__search=narrower + "GRANT SELECT ON search TO PUBLIC;\n", R__usage=grant)
+        self.assertEqual(self.app.sql("SELECT has_table_privilege('public', 'search', 'SELECT')"), [(True,)])
+
     def test_a_type_change_under_a_view(self):
         for change in (WIDEN, "ALTER TABLE booking ALTER seats TYPE bigint;\n"):
             with self.subTest(change):

@@ -180,6 +180,19 @@ Diagnostic must_follow(Dialect dialect, const Migration& repeatable, const std::
   return question;
 }
 
+Diagnostic runs_in_other_order(const Migration& edited, const Migration& first, const Migration& second) {
+  const std::string early = file_name(first);
+  const std::string late = file_name(second);
+  return {
+      .file = edited.up.path,
+      .place = Place{1, 1},
+      .problem = "Syzygy runs " + early + " before " + late + ", but Flyway runs them in the opposite order",
+      .question = "Does " + early + " need " + late + " to run first, as on a new database?",
+      .fixes = {edit_fix("if Flyway's order is needed, give " + early + " a name that both tools sort later, such as",
+                         "R__" + second.name + "_then_" + first.name + ".sql"),
+                acceptance("if Syzygy's order works, keep the names", {kOrdering})}};
+}
+
 Diagnostic rerun_at_startup(const Migration& repeatable) {
   return {
       .file = repeatable.up.path,

@@ -31,4 +31,8 @@ Diagnostic must_follow(Dialect dialect, const Migration& repeatable, const std::
 inline constexpr const char* kStartup = "startup";  // for is_accepted()
 Diagnostic rerun_at_startup(const Migration& repeatable);
 
+inline constexpr const char* kOrdering = "ordering";  // for is_accepted()
+// `first` and `second` are in Syzygy's order, and `edited` is one of them.
+Diagnostic runs_in_other_order(const Migration& edited, const Migration& first, const Migration& second);
+
 }  // namespace syzygy::migration::repeatables
