@@ -35,6 +35,7 @@ syzygy_library(syzygy_workflow
   pending/pending_java.cpp
   release/recent_ids.cpp
   run/row_counts.cpp text/row_count_text.cpp
-  repair/changed_rows.cpp)
+  repair/changed_rows.cpp
+  run/rehearsal.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
-  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)
+  syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_rehearsal syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/json.hpp>
+#include <variant>
 
 #include "base/byte_size.h"
 #include "base/escaping.h"
@@ -24,6 +25,27 @@ boost::json::array json_lines(const std::vector<std::string>& lines) {
   return array;
 }
 
+boost::json::array gaps_json(const std::vector<dropped::Gap>& gaps) {
+  boost::json::array array;
+  for (const dropped::Gap& gap : gaps)
+    array.push_back(boost::json::object{{"table", sanitize_line(gap.table)}, {"reason", sanitize_line(gap.reason)}});
+  return array;
+}
+
+// Each on a new line.
+std::string gap_lines(const std::string& migration, const std::vector<dropped::Gap>& gaps) {
+  return join_text(gaps, "", [&](const dropped::Gap& gap) {
+    return "\n" + sanitize_line(fmt::format("The changes of {}{} were not all kept: {}.", migration,
+                                            gap.table.empty() ? "" : " to " + gap.table, gap.reason));
+  });
+}
+
+std::string objects_text(const dropped::Copy& copy, std::string_view separator) {
+  const std::string objects = join_text(copy.objects(), separator);
+  if (!copy.is_change_log()) return objects;
+  return objects.empty() ? "changed rows" : "changed rows of " + objects;
+}
+
 boost::json::object copy_json(const dropped::Copy& copy) {
   return {{"copy", sanitize_line(copy.name)},
           {"objects", json_lines(copy.objects())},
@@ -35,7 +57,8 @@ boost::json::object copy_json(const dropped::Copy& copy) {
           {"bytes", copy.bytes},
           {"copied_at_ms", copy.copied_at.ms},
           {"expires_at_ms", copy.expires_at.ms},
-          {"state", to_string(copy.state)}};
+          {"state", to_string(copy.state)},
+          {"gaps", gaps_json(copy.gaps)}};
 }
 
 std::string copies_table(const std::vector<dropped::Copy>& copies) {
@@ -43,11 +66,10 @@ std::string copies_table(const std::vector<dropped::Copy>& copies) {
   std::vector<Line> lines{{"OBJECT", "MIGRATION", "ROWS", "SIZE", "EXPIRES (UTC)", "STATE", "COPY"}};
   for (const dropped::Copy& copy : copies) {
     lines.push_back(
-        {sanitize_line(join_text(copy.objects(), ",")),
-         sanitize_line(copy.migration) + (copy.by_revert ? " (down)" : ""), std::to_string(copy.rows),
-         readable_size(copy.bytes),
+        {sanitize_line(objects_text(copy, ",")), sanitize_line(copy.migration) + (copy.by_revert ? " (down)" : ""),
+         std::to_string(copy.rows), readable_size(copy.bytes),
          fmt::format("{:%Y-%m-%d %H:%M}", fmt::gmtime(static_cast<std::time_t>(copy.expires_at.ms / 1'000))),
-         std::string(to_string(copy.state)), sanitize_line(copy.name)});
+         std::string(to_string(copy.state)) + (copy.gaps.empty() ? "" : " (incomplete)"), sanitize_line(copy.name)});
   }
   std::array<std::size_t, std::tuple_size_v<Line>> widths{};
   for (const Line& line : lines) {
@@ -67,13 +89,55 @@ Exit list_copies(const Context& context) {
   const std::string none = context.config.keep_dropped.count() > 0
                                ? "no copies of dropped data"
                                : "no copies of dropped data; to keep them, write keep_dropped = \"7d\" in syzygy.toml";
-  print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : copies_table(copies));
+  const std::string gaps =
+      join_text(copies, "", [](const dropped::Copy& copy) { return gap_lines(copy.migration, copy.gaps); });
+  print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : copies_table(copies) + gaps);
   return kExitOk;
 }
 
-Exit restore_copy(const Context& context, const DroppedArgs& args) {
-  end_on_signal(false);
-  const auto report = SYZYGY_TRY(workflow::restore_dropped(context, args));
+std::string changes_headline(const DroppedArgs& args, const workflow::ChangesReport& report) {
+  const dropped::ChangesRestored& restored = report.restored;
+  if (!args.as.empty()) {
+    return fmt::format(
+        "{} table {} with {} that migration {} changed. It does not expire, so drop it when you are done.",
+        args.dry_run ? "would create" : "created", args.as, quantity(restored.exported, "row"), report.migration);
+  }
+  if (restored.counts.empty()) return "no rows of migration " + report.migration + " are left to restore";
+  return fmt::format("{} {} of {} that migration {} changed{}", args.dry_run ? "would restore" : "restored",
+                     restored.returned(), quantity(restored.returned() + restored.skipped(), "row"), report.migration,
+                     restored.resumes ? ", besides those of an earlier restore" : "");
+}
+
+Exit print_restore(const Context& context, const DroppedArgs& args, const workflow::ChangesReport& report) {
+  std::string text = sanitize_line(changes_headline(args, report));
+  boost::json::array outcomes;
+  for (const dropped::OutcomeCount& count : report.restored.counts) {
+    text +=
+        "\n  " + sanitize_line(fmt::format("{}: {} {}{}", count.table, quantity(count.rows, "row"), count.outcome.text,
+                                           count.cause.empty() ? "" : " (" + count.cause + ")"));
+    outcomes.push_back(boost::json::object{{"table", sanitize_line(count.table)},
+                                           {"outcome", count.outcome.name},
+                                           {"cause", sanitize_line(count.cause)},
+                                           {"rows", count.rows}});
+  }
+  text += gap_lines(report.migration, report.gaps);
+  for (const std::string& note : report.notes) text += "\n" + note;
+  if (args.dry_run) text += "\nnothing was changed (--dry-run), so constraints and triggers were not tried";
+  print_result(context.settings,
+               {{"migration", sanitize_line(report.migration)},
+                {"dry_run", args.dry_run},
+                {"restored", report.restored.returned()},
+                {"skipped", report.restored.skipped()},
+                {"exported", report.restored.exported},
+                {"outcomes", outcomes},
+                {"gaps", gaps_json(report.gaps)},
+                {"notes", json_lines(report.notes)}},
+               sanitize_text(text));
+  const bool was_to_write = !args.dry_run && args.as.empty();
+  return was_to_write && report.is_ineffective() ? kExitPlan : kExitOk;
+}
+
+Exit print_restore(const Context& context, const DroppedArgs& args, const workflow::RestoreReport& report) {
   const dropped::Restored& restored = report.restored;
   const dropped::RestoreForecast& counts = restored.forecast;
   std::string text = args.dry_run ? "nothing was changed (--dry-run)" : "restored " + counts.destination;
@@ -103,11 +167,23 @@ Exit restore_copy(const Context& context, const DroppedArgs& args) {
   return kExitOk;
 }
 
+Exit restore_copy(const Context& context, const DroppedArgs& args) {
+  end_on_signal(false);
+  const auto report = SYZYGY_TRY(workflow::restore_dropped(context, args));
+  return std::visit([&](const auto& restored) { return print_restore(context, args, restored); }, report);
+}
+
 Exit purge_copy(const Context& context, const DroppedArgs& args) {
   const auto report = SYZYGY_TRY(workflow::purge_dropped(context, args));
-  std::string text = "removed the copy of " + join_text(report.removed.objects(), ", ");
+  const dropped::Copy& first = report.removed.front();
+  std::string text = report.removed.size() == 1 ? "removed the copy of " + objects_text(first, ", ")
+                                                : fmt::format("removed {} copies of the rows that migration {} changed",
+                                                              report.removed.size(), dropped::migration_of(first));
+  boost::json::array further;
+  for (std::size_t i = 1; i < report.removed.size(); ++i) further.push_back(copy_json(report.removed[i]));
   if (!report.others.empty()) text += "; these copies still have values of it: " + join_text(report.others, ", ");
-  print_result(context.settings, {{"removed", copy_json(report.removed)}, {"others", json_lines(report.others)}},
+  print_result(context.settings,
+               {{"removed", copy_json(first)}, {"also_removed", further}, {"others", json_lines(report.others)}},
                sanitize_line(text));
   return kExitOk;
 }

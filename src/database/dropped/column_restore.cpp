@@ -71,7 +71,7 @@ class ColumnRestore {
     SYZYGY_TRY(require_protection(copy_, table_, &column_, name_));
     SYZYGY_TRY(check_values());
     SYZYGY_TRY(find_references());
-    const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, table_, target_.name, options_));
+    const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, table_, {target_.name}, options_));
     restored_.forecast = SYZYGY_TRY(count()).forecast;
     if (unrestored_parent_ != nullptr && restored_.forecast.orphans > 0)
       return needs_parent(session_, copies_, *unrestored_parent_);

@@ -9,11 +9,13 @@
 #include "db/postgres/message.h"
 #include "db/quote.h"
 #include "db/shared_sql.h"
+#include "dropped/changes/blocks.h"
 
 namespace syzygy::dropped {
 namespace {
 
-// A copy always had rows. The size of an unlogged table is 0 on a standby, which does not make it lost.
+// A copy had rows, unless it is a log of gaps. The size of an unlogged table is 0 on a standby, which does not make it
+// lost.
 constexpr std::string_view kListQuery = R"sql(select /* syzygy */ kept.relname, kept.oid, description, c.relfilenode,
   pg_table_size(kept.oid), pg_relation_size(kept.oid) = 0 and not pg_is_in_recovery(), {intact}
 from {copies} kept join pg_class c on c.oid = kept.oid order by description -> 'copied_at', kept.oid)sql";
@@ -28,6 +30,12 @@ select r.rolname from pg_roles r cross join lateral (
       and (not relrowsecurity or r.rolbypassrls or (pg_has_role(r.oid, relowner, 'usage') and not relforcerowsecurity))) one (may_dump)
   ) every (table_of_application, copy)
 where r.rolcanlogin and not r.rolsuper and table_of_application and not copy order by 1)sql";
+
+// The blocks of a restore use it without quotes.
+bool is_name_of_log(std::string_view name) {
+  constexpr std::string_view kPrefix = "changes_";
+  return name.starts_with(kPrefix) && name.find_first_not_of("0123456789", kPrefix.size()) == std::string_view::npos;
+}
 
 std::string description_sql(const Copy& copy) {
   return fmt::format("pg_catalog.substr(pg_catalog.obj_description({}::regclass, 'pg_class'), {})::jsonb",
@@ -58,12 +66,13 @@ Result<std::vector<Copy>> list_copies(CopySession& session) {
   std::vector<Copy> copies;
   for (const db::Row& row : rows) {
     std::optional<Copy> copy = read_description(row[2], row[1]);
-    if (!copy) continue;
+    if (!copy || (copy->is_change_log() && !is_name_of_log(row[0]))) continue;
     copy->name = row[0];
     copy->storage = row[3];
     copy->bytes = std::strtoull(row[4].c_str(), nullptr, 10);
     if (row[6] == "t" && copy->state == Copy::State::kKept) copy->state = Copy::State::kUnused;
-    if (row[5] == "t" && copy->state != Copy::State::kUnused) copy->state = Copy::State::kLost;
+    const bool had_rows = !copy->is_change_log() || copy->rows > 0;
+    if (row[5] == "t" && had_rows && copy->state != Copy::State::kUnused) copy->state = Copy::State::kLost;
     copies.push_back(std::move(*copy));
   }
   return copies;
@@ -73,6 +82,7 @@ Result<void> purge(CopySession& session, const Copy& copy) {
   return session.write("remove the copy", [&]() -> db::Sql<void> {
     SYZYGY_TRY(hold_copy(session, copy));
     SYZYGY_TRY(session.execute("drop table " + copy.sql()));
+    if (copy.is_change_log()) SYZYGY_TRY(session.execute("drop table if exists " + staging_table(copy)));
     return drop_staging(session, copy);
   });
 }
@@ -115,6 +125,7 @@ db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::opti
 }
 
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {
+  if (copy.is_change_log()) return session.execute(db::as_do_block(expand_block(kCleanSql, staging_table(copy))));
   if (!copy.restore || copy.restore->into_existing) return {};
   if (copy.restore->column.empty()) return session.execute("drop table if exists " + staging_table(copy));
   const auto tables =
@@ -130,7 +141,7 @@ db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {
 }
 
 std::string staging_table(const Copy& copy) {
-  return std::string(db::kDroppedSchema) + "." + db::quoted_identifier(staging_column(copy));
+  return std::string(db::kDroppedSchema) + "." + migration::sql_name(staging_column(copy));
 }
 
 // The name of a copy has at most 53 bytes.

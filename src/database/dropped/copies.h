@@ -31,10 +31,11 @@ db::Sql<void> hold_copy(CopySession& session, const Copy& copy);
 // Deferred. With nullopt, the restore has ended, and `is_complete` says how.
 db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::optional<RestoreMark>& mark,
                          bool is_complete = false);
-// Drops the table or column that copy.restore was filling, unless that existed before.
+// Drops the table or column that copy.restore was filling, unless that existed before, or its working tables.
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy);
 
-// What a restore fills until it is complete: a table as SQL, and the name of a column.
+// What a restore fills until it is complete: a table as SQL, and the name of a column. For a change log, the table is
+// its journal, which stays, and whose name begins those of the working tables.
 std::string staging_table(const Copy& copy);
 std::string staging_column(const Copy& copy);
 

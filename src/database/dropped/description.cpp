@@ -69,6 +69,11 @@ KeptMove read_move(const boost::json::value* value) {
   return {move.text("from"), move.text("into"), move.text("value"), move.text("reverse"), move.flag("is_only_source")};
 }
 
+Gap read_gap(const boost::json::value* value) {
+  const DescriptionFields gap(value);
+  return {gap.text("table"), gap.text("reason")};
+}
+
 int read_column_number(const boost::json::value* value) {
   return static_cast<int>(std::min<std::int64_t>(DescriptionFields::number_of(value), INT16_MAX));
 }
@@ -163,7 +168,11 @@ std::string Copy::name_of(std::string_view column_name) const {
 }
 
 std::vector<std::string> Copy::objects() const {
-  std::vector<std::string> names;
+  std::vector<std::string> names = changed_tables;
+  for (const Gap& gap : gaps) {
+    if (!gap.table.empty() && std::ranges::count(names, gap.table) == 0) names.push_back(gap.table);
+  }
+  if (is_change_log()) return names;
   for (const KeptColumn& one : columns) {
     if (one.is_lost) names.push_back(name_of(one.name));
   }
@@ -196,6 +205,13 @@ std::optional<Copy> read_description(std::string_view json, std::string_view oid
     copy.state = Copy::State::kRestoring;
     copy.restore = {mark.text("column"), mark.text("name"), mark.flag("into_existing"), mark.text("storage"),
                     static_cast<std::uint64_t>(mark.number("next_page"))};
+  }
+  if (copy.is_change_log()) {
+    copy.changed_tables = fields.list("tables", DescriptionFields::text_of);
+    copy.gaps = fields.list("gaps", read_gap);
+    copy.is_finished = fields.flag("finished");
+    if (copy.changed_tables.empty() && copy.gaps.empty()) return std::nullopt;  // its step has changed nothing yet
+    return copy;
   }
   read_original(fields, copy);
   const bool lacks_key =

@@ -96,6 +96,12 @@ struct RestoreMark {
   friend bool operator==(const RestoreMark&, const RestoreMark&) = default;
 };
 
+// Changes of a step that its change log lacks.
+struct Gap {
+  std::string table;   // empty: any
+  std::string reason;  // a clause
+};
+
 struct Copy {
   enum class State : std::uint8_t {
     kKept,
@@ -115,11 +121,16 @@ struct Copy {
   std::string application;
   std::string migration;  // the ID of the step
   bool by_revert = false;
-  std::string loss;  // drop, truncate, convert, or replace for new storage of an unknown cause
+  std::string loss;  // drop, truncate, convert, change, or replace for new storage of an unknown cause
   std::uint64_t rows = 0;
   Instant copied_at;
   Instant expires_at;
   std::optional<RestoreMark> restore;
+
+  // Of a change log (shared_sql/change_log.sql), which has none of the fields after these.
+  std::vector<std::string> changed_tables;
+  std::vector<Gap> gaps;
+  bool is_finished = false;
 
   // The original table.
   std::string relation;
@@ -150,6 +161,7 @@ struct Copy {
   std::vector<KeptDefinition> dependent_policies;  // of other tables; 0.4.0 did not record them either
   bool is_awaited = false;                         // a Django release has taken back what it holds
 
+  [[nodiscard]] bool is_change_log() const { return loss == "change"; }
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;
   // The one column whose values it has by key; nullptr if it has whole rows.

@@ -79,14 +79,14 @@ end)sql";
 // session_replication_role also turns off foreign keys and deferred checks, and leaves ALWAYS and REPLICA triggers on.
 constexpr std::string_view kTriggersQuery = R"sql(with /* syzygy */ tree (id) as (
   select {table}::oid union select relid from pg_partition_tree({table})),
-written as (select attrelid, attnum from pg_attribute join tree on attrelid = id where {column} in (attname, '')),
+written as (select attrelid, attnum from pg_attribute join tree on attrelid = id where {inserts} or attname = any (array[{columns}]::name[])),
 fired (name, enabled) as (
   select tgname, tgenabled from pg_trigger join tree on tgrelid = id where not tgisinternal and tgtype & {event} <> 0
-    and (tgattr = '' or {column} = '' or exists (select from written where attrelid = tgrelid and attnum = any (tgattr)))
+    and tgname !~ '^~syzygy_keep_' and (tgattr = '' or {inserts} or exists (select from written where attrelid = tgrelid and attnum = any (tgattr)))
   union select rulename, ev_enabled from pg_rewrite where ev_class = {table} and ev_type = '{rule_event}')
 select string_agg(distinct name, ', ') filter (where enabled in ('O', 'A')), bool_or(enabled in ('A', 'R')) or exists (
     select from pg_constraint join written on conrelid = attrelid and attnum = any (conkey) where contype = 'f' or condeferrable
-    union all select from pg_constraint join written on confrelid = attrelid and attnum = any (confkey) where {column} <> ''),
+    union all select from pg_constraint join written on confrelid = attrelid and attnum = any (confkey) where not {inserts}),
   quote_ident(current_user)
 from fired)sql";
 
@@ -217,16 +217,17 @@ Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColum
                : "\nTo give the column its type back, run this, then rerun this command:" + script_of(remedy)));
 }
 
-Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,
+Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::vector<std::string>& columns,
                                 const RestoreOptions& options) {
   constexpr int kOnInsert = 4;  // in pg_trigger.tgtype
   constexpr int kOnUpdate = 16;
   if (options.allows_triggers) return false;
+  const std::string names = join_text(columns, ", ", [](const std::string& name) { return db::quoted_literal(name); });
   const auto rows = SYZYGY_TRY(session.read(
       "read the table's triggers",
-      fmt::format(kTriggersQuery, fmt::arg("table", table.oid), fmt::arg("column", db::quoted_literal(column)),
-                  fmt::arg("event", column.empty() ? kOnInsert : kOnUpdate),
-                  fmt::arg("rule_event", column.empty() ? '3' : '2'))));
+      fmt::format(kTriggersQuery, fmt::arg("table", table.oid), fmt::arg("columns", names),
+                  fmt::arg("inserts", columns.empty()), fmt::arg("event", columns.empty() ? kOnInsert : kOnUpdate),
+                  fmt::arg("rule_event", columns.empty() ? '3' : '2'))));
   const db::Row& found = rows.front();
   if (found[0].empty()) return false;
   const bool can_be_skipped = found[1] != "t";

@@ -62,9 +62,9 @@ Result<void> require_types(CopySession& session, const std::vector<const KeptCol
 Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type,
                          const Statements& remedy = {});
 
-// Whether the batches must turn triggers off. `column` is the one that they update, or empty if they insert. Errors:
+// Whether the batches must turn triggers off. `columns` are those that they update, or none if they insert. Errors:
 // RESTORE_FIRES_TRIGGERS if that is not possible, and the operator has not allowed them.
-Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::string& column,
+Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::vector<std::string>& columns,
                                 const RestoreOptions& options);
 
 // ---- inside CopySession::write()

@@ -9,24 +9,29 @@
 
 namespace syzygy::dropped {
 
+std::unexpected<Error> refuse_lost(const Copy& copy, const std::string& object) {
+  return refusal("COPY_LOST", fmt::format("the copy of {} has lost its {} rows: it is unlogged, and a crash or a "
+                                          "failover has emptied it. Restore them from a backup",
+                                          escape_controls(object), copy.rows));
+}
+
+Result<void> require_plain_name(const std::string& name) {
+  constexpr std::size_t kIdentifierBytesMax = 63;
+  if (name.size() <= kIdentifierBytesMax && !name.contains('.')) return {};
+  return refusal("RESTORE_NO_DESTINATION",
+                 "--as takes the name of a table or column alone, without a dot and with at most 63 bytes");
+}
+
 Result<Restored> restore(CopySession& session, const std::vector<Copy>& copies, const Chosen& chosen,
                          const RestoreOptions& options, const RestoreObserver& observer) {
-  constexpr std::size_t kIdentifierBytesMax = 63;
   const Copy& copy = *chosen.copy;
   const std::string object = escape_controls(copy.name_of(chosen.column == nullptr ? "" : chosen.column->name));
-  if (copy.state == Copy::State::kLost) {
-    return refusal("COPY_LOST", fmt::format("the copy of {} has lost its {} rows: it is unlogged, and a crash or a "
-                                            "failover has emptied it. Restore them from a backup",
-                                            object, copy.rows));
-  }
+  if (copy.state == Copy::State::kLost) return refuse_lost(copy, object);
   if (copy.state == Copy::State::kUnused) {
     return refusal("COPY_UNUSED", fmt::format("there is nothing to restore: migration {} has not changed {} yet",
                                               escape_controls(copy.migration), object));
   }
-  if (options.as.size() > kIdentifierBytesMax || options.as.contains('.')) {
-    return refusal("RESTORE_NO_DESTINATION",
-                   "--as takes the name of a table or column alone, without a dot and with at most 63 bytes");
-  }
+  SYZYGY_TRY(require_plain_name(options.as));
   if (chosen.column == nullptr) return restore_table(session, copies, copy, options, observer);
   if (copy.key) return restore_column(session, copies, copy, *chosen.column, options, observer);
   return refusal(

@@ -23,6 +23,7 @@ struct RestoreOptions {
   bool dry_run = false;
   bool overwrites = false;       // also values that are neither NULL nor a constant default
   bool allows_outdated = false;  // of a column whose values have moved to another
+  bool is_partial = false;       // of a changed row that was written later, the other values return
 };
 
 // What a restore will do, as counted before its first batch.
@@ -57,5 +58,10 @@ struct Restored {
 // RESTORE_INEFFECTIVE; and those of CopySession::write().
 Result<Restored> restore(CopySession& session, const std::vector<Copy>& copies, const Chosen& chosen,
                          const RestoreOptions& options, const RestoreObserver& observer);
+
+// COPY_LOST.
+std::unexpected<Error> refuse_lost(const Copy& copy, const std::string& object);
+// For --as. Errors: RESTORE_NO_DESTINATION.
+Result<void> require_plain_name(const std::string& name);
 
 }  // namespace syzygy::dropped

@@ -197,7 +197,7 @@ class TableRestore {
     restored_.forecast.resumes = filler_.can_resume() || filler_.is_filled();
     if (filler_.is_filled()) return {};
     SYZYGY_TRY(require_protection(copy_, table_, nullptr, name_));
-    skips_triggers_ = SYZYGY_TRY(must_skip_triggers(session_, table_, "", options_));
+    skips_triggers_ = SYZYGY_TRY(must_skip_triggers(session_, table_, {}, options_));
     return {};
   }
 

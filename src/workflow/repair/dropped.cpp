@@ -102,6 +102,14 @@ std::vector<std::string> advice_after(const Context& context, const dropped::Cop
                                  {"compatible", "RELEASE", "--applied", "--reason", "..."})};
 }
 
+bool copies_share_table(const dropped::Copy& first, const dropped::Copy& second) {
+  const auto tables_in = [](const dropped::Copy& copy) {
+    return copy.is_change_log() ? copy.changed_tables : std::vector<std::string>{copy.name_of("")};
+  };
+  const std::vector<std::string> tables = tables_in(first);
+  return std::ranges::find_first_of(tables, tables_in(second)) != tables.end();
+}
+
 void diagnose_states(const Config& config, const std::vector<dropped::Copy>& copies, CopyFindings& found) {
   const auto command = [&](const migration::suggested::Command& which, const dropped::Copy& copy) {
     return migration::suggest(which, command_flags(config), {copy.name});
@@ -115,6 +123,10 @@ void diagnose_states(const Config& config, const std::vector<dropped::Copy>& cop
       found.cautions.push_back(
           {name, true, "a Django release has taken this back, so the copy stays until it is restored or purged",
            command(migration::suggested::kDroppedRestore, copy) + " --into-existing"});
+    } else if (copy.restore && copy.is_change_log()) {
+      found.cautions.push_back({name, true, "its restore is unfinished, so no copy expires",
+                                migration::suggest(migration::suggested::kDroppedRestore, command_flags(config),
+                                                   {escape_controls(dropped::shortest_name(copies, copy))})});
     } else if (copy.restore) {
       std::string resume = command(migration::suggested::kDroppedRestore, copy);
       if (!copy.restore->column.empty() && copy.only_column() == nullptr) {
@@ -135,10 +147,22 @@ Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context) {
   return copies_in_scope(context, session);
 }
 
-Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOptions& options) {
+Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options) {
   auto session = SYZYGY_TRY(open_copies(context));
   const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
+  const auto logs = SYZYGY_TRY(from_plan(dropped::choose_logs(copies, options.name, dropped::Purpose::kRestore)));
+  if (!logs.empty()) {
+    if (options.into_existing || options.overwrite || options.same_key || options.allow_outdated) {
+      return exit_with(kExitUsage,
+                       "--into-existing, --overwrite, --same-key and --allow-outdated apply only to a dropped table or "
+                       "column; omit them for a migration");
+    }
+    auto changes = SYZYGY_TRY(from_copies(context, restore_changed_rows(context, session, copies, logs, options)));
+    return AnyRestoreReport(std::move(changes));
+  }
   const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kRestore)));
+  if (options.partial)
+    return exit_with(kExitUsage, "--partial applies only to a migration; omit it for a table or column");
   const dropped::RestoreObserver observer{
       .on_forecast =
           [&](const dropped::RestoreForecast& forecast) {
@@ -157,18 +181,26 @@ Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOpti
   context.reporter.show("");
   RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};
   if (!options.dry_run) report.advice = advice_after(context, *chosen.copy, options);
-  return report;
+  return AnyRestoreReport(std::move(report));
 }
 
 Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions& options) {
   auto session = SYZYGY_TRY(open_copies(context));
   const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
-  const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kPurge)));
-  SYZYGY_TRY(from_copies(context, dropped::purge(session, *chosen.copy)));
-  PurgeReport report{*chosen.copy, {}};
+  PurgeReport report;
+  report.removed = SYZYGY_TRY(from_plan(dropped::choose_logs(copies, options.name, dropped::Purpose::kPurge)));
+  dropped::Chosen chosen;
+  if (report.removed.empty()) {
+    chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kPurge)));
+    report.removed.push_back(*chosen.copy);
+  }
+  for (const dropped::Copy& copy : report.removed) SYZYGY_TRY(from_copies(context, dropped::purge(session, copy)));
   for (const dropped::Copy& other : copies) {
-    if (&other != chosen.copy && other.original_sql() == chosen.copy->original_sql() &&
-        (chosen.column == nullptr || other.column(chosen.column->name) != nullptr))
+    const bool remains = std::ranges::count(report.removed, other.name, &dropped::Copy::name) == 0;
+    const bool may_have_column =
+        chosen.column == nullptr || other.is_change_log() || other.column(chosen.column->name) != nullptr;
+    const auto has_same_table = [&](const dropped::Copy& copy) { return copies_share_table(copy, other); };
+    if (remains && may_have_column && std::ranges::any_of(report.removed, has_same_table))
       report.others.push_back(other.name);
   }
   return report;

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "dropped/restore.h"
 #include "workflow/failure.h"
+#include "workflow/repair/changed_rows.h"
 
 namespace syzygy::workflow {
 
@@ -15,12 +17,13 @@ struct RestoreReport {
   dropped::Restored restored;
   std::vector<std::string> advice;  // on the history and the old release
 };
-// Reports what will change before it changes anything.
-Attempt<RestoreReport> restore_dropped(const Context& context, const DroppedOptions& options);
+using AnyRestoreReport = std::variant<RestoreReport, ChangesReport>;
+// For a table or column, it reports what will change before it changes anything.
+Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options);
 
 struct PurgeReport {
-  dropped::Copy removed;
-  std::vector<std::string> others;  // the names of the copies that still have values of the same object
+  std::vector<dropped::Copy> removed;  // one, or the change logs of a migration
+  std::vector<std::string> others;     // the names of the copies that still have values of the same object
 };
 Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions& options);
 

@@ -61,6 +61,15 @@ class Recipes(ExampleTest):
             connection.execute(code_blocks(sections(page("docs/history.md"))["Reset a schema"])[0].content)
             self.assertEqual(connection.execute("SELECT nspname FROM pg_namespace WHERE nspname LIKE 'syzygy%'").fetchall(), [])
 
+    def test_a_delete_is_undone(self):
+        server = self.enterContext(closing(Postgres()))
+        shop = Block("sh", f"syzygy init\n{script_of(sections(page('docs/recipes.md'))[''])}syzygy migrate --local\n")
+        self.follow(
+            [shop, *code_blocks(sections(page("docs/undo.md"))["Undo an UPDATE or DELETE"])],
+            DATABASE_URL=server.url,
+            SYZYGY_DIR="migrations",
+        )
+
     def test_a_value_moves_over_three_releases(self):
         parts = sections(page("docs/recipes.md"))
         server = self.enterContext(closing(Postgres()))

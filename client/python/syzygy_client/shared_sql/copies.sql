@@ -89,5 +89,16 @@ begin
       null;
     end;
   end loop;
+  -- The journal in which `dropped restore` notes the restored entries of a change log. It has no values, and 0.5.0 leaves it behind.
+  for expired in select oid from pg_class where relnamespace = to_regnamespace('syzygy_dropped') and relname ~ '^syzygy_changes_[0-9]+$'
+    and pg_has_role(relowner, 'usage') and obj_description(oid, 'pg_class') is null
+    and to_regclass('syzygy_dropped.' || quote_ident(substr(relname, length('syzygy_') + 1))) is null
+  loop
+    begin
+      execute format('drop table %s', expired);
+    exception when lock_not_available or dependent_objects_still_exist or undefined_table then
+      null;
+    end;
+  end loop;
   perform set_config('syzygy.result', removed::text, true);
 end

@@ -1,0 +1,85 @@
+-- Puts the undecided rows into the order in which they return (_queue), and creates the functions that restore them. A function keeps its
+-- plans from one batch to the next.
+declare
+  request jsonb := current_setting('syzygy.request');
+  current_wave int := 1;
+  journal record;
+  statement text;
+begin
+  -- A topological sort. A row that needs no other is not listed, and one in or below a cycle gets no wave.
+  create unlogged table {work}_waves as
+  with needing as (select distinct id from {work}_needs)
+  select need.id, count(needing.id) as waiting, case when count(needing.id) = 0 then 1 end as wave
+  from {work}_needs need left join needing on needing.id = needed group by need.id;
+  create index on {work}_waves (id);
+  create index on {work}_waves (wave);
+  perform set_config(name, 'off', true) from unnest(array['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin']) name;
+  loop
+    update {work}_waves waves set waiting = waiting - met, wave = case when waiting = met then current_wave + 1 end
+    from (select need.id, count(*) as met from {work}_waves done cross join lateral (select id from {work}_needs where needed = done.id offset 0) need
+          where done.wave = current_wave group by need.id) freed
+    where waves.id = any (array[freed.id]);
+    exit when not found;
+    current_wave := current_wave + 1;
+  end loop;
+  perform set_config(name, 'on', true) from unnest(array['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin']) name;
+  analyze {work}_waves;
+
+  -- The rows of one phase, which packs depth, wave and job, can return in one statement. A trigger that fires may undo its own effect,
+  -- so its cause comes first. The latest change comes first, which satisfies most constraints that _needs does not cover;
+  -- every second pass tries the opposite.
+  create unlogged table {work}_queue as
+  select row_number() over (order by phase, turn) as place, phase, id, job, bytes
+  from {work}_nets net left join {work}_waves using (id)
+    cross join lateral (
+      select case when request -> 'allows_triggers' = 'true' then depth else 0 end::bigint as round,
+        case when waiting is null then 0
+          else coalesce(wave, current_wave + 2 - exists (select from {work}_needs where needed = net.id)::int) end::bigint as step,
+        case when (request ->> 'pass')::int % 2 = 0 then -id else id end as turn,
+        case when pg_column_compression(before) is null then pg_column_size(before) else octet_length(before::text) end as bytes) ranked
+    cross join lateral (select (round << 52) + (step << 20) - form * 2 + job % 2) packed (phase)
+  where verdict is null;
+  create index on {work}_queue (place);
+  if exists (select from {work}_needs) then create index on {work}_queue (id); end if;
+  analyze {work}_queue (place, id);
+  drop table {work}_waves;
+  create unlogged table {work}_position as select 0::bigint as passed, null::int as chunk_size;
+
+  execute format('create function {work}_judge(bigint[], int) returns table (judged bigint, judged_as text) language plpgsql as %L', (
+    select concat('begin ', string_agg(format('if $2 = %s then return query /* syzygy */ %s; end if;', job, judgement), ' '), ' end')
+    from {work}_jobs where judgement is not null));
+  execute format('create function {work}_write(bigint[], int[]) returns table (written bigint, written_exactly boolean) language plpgsql as %L', (
+    select format($$begin
+      if cardinality($2) > 1 then
+        return query execute (
+          select 'with /* syzygy */ ' || string_agg(format('job_%%s as (%%s)', job, change), ', ') || string_agg(comparison, ' union all ')
+          from {work}_jobs where job = any ($2)) using $1;
+      %s end if; end$$,
+      string_agg(format('elsif $2[1] = %s then return query with /* syzygy */ job_%1$s as (%s) %s;', job, change, comparison), ' '))
+    from {work}_jobs where change is not null));
+  create function {work}_batch(silent_jobs int[], journals jsonb) returns void language plpgsql
+    set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_bitmapscan = off set plan_cache_mode = force_generic_plan
+    as $batch$ {batch} $batch$;
+
+  -- A journal lists the entries of its log that no restore may touch again. It must survive what the log survives, and no more.
+  for journal in
+    select name, relowner::regrole as owner, case when relpersistence = 'u' then 'unlogged' end as persistence
+    from rows from (jsonb_array_elements_text(request -> 'journals'), jsonb_array_elements_text(request -> 'logs')) listed (name, log)
+      join pg_class on oid = log::regclass where to_regclass(name) is null
+  loop
+    execute format('create %s table %s (outcome text, entries bigint[]) with (autovacuum_enabled = off)', journal.persistence, journal.name);
+    execute format('alter table %s owner to %s', journal.name, journal.owner);
+  end loop;
+
+  -- Row security without a policy hides the values, whatever the default privileges grant. The log's owner must be able to clean up.
+  for statement in
+    select format('alter table %s enable row level security, set (autovacuum_enabled = off), owner to %s', made.oid::regclass, log.relowner::regrole)
+    from pg_class log join pg_class made using (relnamespace)
+    where log.oid = (request -> 'logs' ->> 0)::regclass and made.relkind = 'r' and starts_with(made.oid::regclass::text, '{work}_')
+    union all select format('alter function %s owner to %s', pg_proc.oid::regprocedure, relowner::regrole)
+    from pg_class log join pg_proc on pronamespace = relnamespace
+    where log.oid = (request -> 'logs' ->> 0)::regclass and starts_with(pg_proc.oid::regproc::text, '{work}_')
+  loop
+    execute statement;
+  end loop;
+end

@@ -1,0 +1,283 @@
+#include "dropped/changes/restore.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/json.hpp>
+#include <cstdlib>
+#include <initializer_list>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "base/join.h"
+#include "base/kill_point.h"
+#include "base/name.h"
+#include "db/pacing.h"
+#include "db/postgres/keeping.h"
+#include "db/postgres/message.h"
+#include "db/quote.h"
+#include "dropped/changes/blocks.h"
+#include "dropped/copies.h"
+#include "dropped/destination.h"
+
+namespace syzygy::dropped {
+namespace {
+
+// Foreign and unique keys need one pass. What is still skipped after this many is left to the next restore.
+constexpr int kPassesMax = 10;
+// A batch holds its row locks while it waits for another lock, or for the disk. If a crash loses the batch, it also
+// loses its note in the journal.
+constexpr const char* kChangeBatchSettings =
+    "select set_config('lock_timeout', '5ms', true), set_config('synchronous_commit', 'off', true)";
+
+constexpr std::string_view kWritesQuery = R"sql(select /* syzygy */ job, relation, target, row_count, attname
+from {work}_jobs jobs join {work}_forms using (form)
+  left join {work}_columns col on col.form = jobs.form and is_written and not is_deleted
+where row_count > 0)sql";
+
+constexpr std::string_view kOutcomesQuery = R"sql(select /* syzygy */ table_name, outcome, detail, total
+from (select job, outcome, detail, count(*) as total from {work}_outcomes group by 1, 2, 3) counted
+  join {work}_jobs using (job) join {work}_forms using (form))sql";
+
+constexpr const char* kDestinationQuery = R"sql(select /* syzygy */ name, to_regclass(name) is not null
+from (select quote_ident(coalesce((current_setting('syzygy.schemas')::text[])[1], 'public')) || '.' || quote_ident($1)) chosen (name))sql";
+
+std::uint64_t count_in(const std::string& text) { return std::strtoull(text.c_str(), nullptr, 10); }
+
+// The updated or the deleted rows of one table, as statements.sql groups them.
+struct RestoreJob {
+  LiveTable table;                   // only its OID and SQL
+  std::vector<std::string> columns;  // none if it inserts
+  std::uint64_t rows = 0;
+};
+
+class ChangeRestore {
+ public:
+  ChangeRestore(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options)
+      : session_(session), logs_(std::move(logs)), options_(options), work_(staging_table(logs_.front())) {}
+
+  Result<ChangesRestored> restore(const std::function<void(double)>& on_batch) {
+    SYZYGY_TRY(mark("begin the restore", RestoreMark{"", "", true, db::random_hex(16), 0}));
+    if (const auto done = run_passes(on_batch); !done) {
+      // The mark would keep every copy from expiring.
+      const bool is_refused =
+          done.error().reason == "RESTORE_FIRES_TRIGGERS" || done.error().code == ErrorCode::kPermissionDenied;
+      if (is_refused) static_cast<void>(mark("end the restore", std::nullopt));
+      return std::unexpected(done.error());
+    }
+    SYZYGY_TRY(mark("end the restore", std::nullopt, result_.resumes || result_.returned() > 0));
+    return result_;
+  }
+
+  Result<ChangesRestored> forecast() {
+    SYZYGY_TRY(inspect("compare the copy with the tables", [&]() -> db::Sql<void> {
+      SYZYGY_TRY(plan("forecast", {kOrderSql, kForecastSql}));
+      result_.counts.clear();
+      const auto outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
+      add_outcomes(outcomes);
+      return {};
+    }));
+    SYZYGY_TRY(jobs_without_triggers());
+    return result_;
+  }
+
+  Result<ChangesRestored> export_table() {
+    const auto found = SYZYGY_TRY(session_.read("find a table", kDestinationQuery, {options_.as}));
+    destination_ = found.front()[0];
+    if (found.front()[1] == "t")
+      return refusal("RESTORE_EXISTS", escape_controls(destination_) + " already exists; pass another name to --as");
+    SYZYGY_TRY(inspect("create the table", [&]() -> db::Sql<void> {
+      SYZYGY_TRY(plan("export", {}));
+      if (!options_.dry_run) SYZYGY_TRY(run_block(kExportSql));
+      const auto rows = SYZYGY_TRY(session_.db().query(expand_block("select count(*) from {work}_nets", work_)));
+      result_.exported = count_in(rows.front().front());
+      return {};
+    }));
+    return result_;
+  }
+
+ private:
+  using Work = std::function<db::Sql<void>()>;
+
+  db::Sql<void> run_block(std::string_view block) {
+    return session_.execute(db::as_do_block(expand_block(block, work_, logs_)));
+  }
+
+  // Leaves no working table, and does not disturb those of a running restore.
+  Result<void> inspect(std::string_view doing, const Work& work) {
+    work_ += "x" + db::random_hex(8);
+    return session_.write(doing, [&]() -> db::Sql<void> {
+      SYZYGY_TRY(work());
+      return run_block(kCleanSql);
+    });
+  }
+
+  // Fails once another restore has put its own mark on a log.
+  Result<void> while_holding_logs(std::string_view doing, const Work& work) {
+    return session_.write(doing, [&]() -> db::Sql<void> {
+      for (const Copy& log : logs_) SYZYGY_TRY(hold_copy(session_, log));
+      return work();
+    });
+  }
+
+  Result<void> mark(std::string_view doing, const std::optional<RestoreMark>& next, bool is_complete = false) {
+    SYZYGY_TRY(while_holding_logs(doing, [&]() -> db::Sql<void> {
+      for (const Copy& log : logs_) {
+        SYZYGY_TRY(drop_staging(session_, log));
+        SYZYGY_TRY(write_mark(session_, log, next, is_complete));
+      }
+      return {};
+    }));
+    for (Copy& log : logs_) log.restore = next;
+    SYZYGY_KILL_POINT("restore.marked");
+    return {};
+  }
+
+  [[nodiscard]] boost::json::array journals() const {
+    boost::json::array names;
+    for (const Copy& log : logs_) names.emplace_back(staging_table(log));
+    return names;
+  }
+
+  [[nodiscard]] std::string request(const char* mode) const {
+    boost::json::array names;
+    for (const Copy& log : logs_) names.emplace_back(log.sql());
+    return boost::json::serialize(
+        boost::json::object{{"mode", mode},
+                            {"logs", names},
+                            {"journals", journals()},
+                            {"has_original_oids", std::ranges::all_of(logs_, &Copy::has_original_oids)},
+                            {"partial", options_.is_partial},
+                            {"allows_triggers", options_.allows_triggers},
+                            {"pass", pass_},
+                            {"destination", destination_}});
+  }
+
+  db::Sql<void> plan(const char* mode, std::initializer_list<std::string_view> further_blocks) {
+    SYZYGY_TRY(db::set_request(session_.db(), request(mode)));
+    for (const std::string_view block : {kCleanSql, kFoldSql, kStatementsSql}) SYZYGY_TRY(run_block(block));
+    for (const std::string_view block : further_blocks) SYZYGY_TRY(run_block(block));
+    const auto has_returned = SYZYGY_TRY(session_.db().query(db::kBlockResultQuery));
+    if (pass_ == 0) result_.resumes = has_returned.front().front() == "true";
+    const auto writes = SYZYGY_TRY(session_.db().query(expand_block(kWritesQuery, work_)));
+    jobs_.clear();
+    for (const db::Row& row : writes) {
+      RestoreJob& job = jobs_[row[0]];
+      job.table.oid = row[1];
+      job.table.sql = row[2];
+      job.rows = count_in(row[3]);
+      if (row[4].empty()) continue;
+      job.columns.push_back(row[4]);
+      result_.has_updates = true;
+    }
+    return {};
+  }
+
+  // As an SQL array.
+  Result<std::string> jobs_without_triggers() {
+    std::string numbers;
+    for (const auto& [number, job] : jobs_) {
+      const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, job.table, job.columns, options_));
+      if (skips_triggers) append_item(numbers, ",", number);
+    }
+    return "{" + numbers + "}";
+  }
+
+  Result<void> run_passes(const std::function<void(double)>& on_batch) {
+    for (; pass_ < kPassesMax; ++pass_) {
+      SYZYGY_TRY(while_holding_logs("read the copy", [&] { return plan("restore", {kOrderSql, kQueueSql}); }));
+      SYZYGY_KILL_POINT("restore.planned");
+      SYZYGY_TRY(run_batches(on_batch));
+      db::Rows outcomes;
+      SYZYGY_TRY(while_holding_logs("count the restored rows", [&]() -> db::Sql<void> {
+        outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
+        return {};
+      }));
+      const std::uint64_t returned_before = result_.returned();
+      add_outcomes(outcomes);
+      if (result_.skipped() == 0 || result_.returned() == returned_before) break;
+    }
+    return {};
+  }
+
+  // A batch is sent together with its COMMIT, so that no row stays locked for a round trip.
+  Result<void> run_batches(const std::function<void(double)>& on_batch) {
+    const std::string silent_jobs = SYZYGY_TRY(jobs_without_triggers());
+    const std::string call = fmt::format("select /* syzygy */ {}_batch({}, {})", work_, db::quoted_literal(silent_jobs),
+                                         db::quoted_literal(boost::json::serialize(journals())));
+    std::uint64_t total = 0;
+    for (const auto& [number, job] : jobs_) total += job.rows;
+    for (std::uint64_t done = 0; done < total;) {
+      SYZYGY_TRY(while_holding_logs("restore a batch of rows", [&]() -> db::Sql<void> {
+        const auto position = SYZYGY_TRY(session_.db().query("select max(passed) from " + work_ + "_position"));
+        done = count_in(position.front().front());
+        if (done >= total) return {};
+        SYZYGY_TRY(session_.execute(kChangeBatchSettings));
+        SYZYGY_TRY(session_.use_application_path());
+        return session_.execute(call);
+      }));
+      SYZYGY_KILL_POINT("restore.advanced");
+      on_batch(static_cast<double>(done) / static_cast<double>(total));
+    }
+    return {};
+  }
+
+  // A pass judges the rows again that the previous one has skipped.
+  void add_outcomes(const db::Rows& rows) {
+    std::vector<OutcomeCount>& counts = result_.counts;
+    std::erase_if(counts, [](const OutcomeCount& count) { return !count.outcome.is_back; });
+    for (const RowOutcome& outcome : kRowOutcomes) {
+      for (const db::Row& row : rows) {
+        if (row[1] != outcome.name) continue;
+        auto same = std::ranges::find_if(counts, [&](const OutcomeCount& count) {
+          return count.table == row[0] && count.outcome.name == outcome.name && count.cause == row[2];
+        });
+        if (same == counts.end()) same = counts.insert(same, OutcomeCount{row[0], outcome, row[2], 0});
+        same->rows += count_in(row[3]);
+      }
+    }
+    std::ranges::sort(counts, {}, [](const OutcomeCount& count) {
+      return std::tuple(count.table, std::ranges::find(kRowOutcomes, count.outcome.name, &RowOutcome::name),
+                        count.cause);
+    });
+  }
+
+  CopySession& session_;
+  std::vector<Copy> logs_;  // with the marks that the database has
+  const RestoreOptions& options_;
+  std::string work_;
+  std::string destination_;
+  int pass_ = 0;
+  std::map<std::string, RestoreJob> jobs_;  // of the current pass, by number
+  ChangesRestored result_;
+};
+
+std::uint64_t rows_among(const std::vector<OutcomeCount>& counts, bool is_back) {
+  std::uint64_t rows = 0;
+  for (const OutcomeCount& count : counts) rows += count.outcome.is_back == is_back ? count.rows : 0;
+  return rows;
+}
+
+}  // namespace
+
+std::uint64_t ChangesRestored::returned() const { return rows_among(counts, true); }
+
+std::uint64_t ChangesRestored::skipped() const { return rows_among(counts, false); }
+
+Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options,
+                                        const std::function<void(double done)>& on_batch) {
+  if (std::ranges::all_of(logs, [](const Copy& log) { return log.state == Copy::State::kLost; }))
+    return refuse_lost(logs.front(), join_text(logs.front().objects(), ", "));
+  SYZYGY_TRY(require_plain_name(options.as));
+  if (options.as.empty() && !std::ranges::all_of(logs, &Copy::has_original_oids)) {
+    return refusal("RESTORE_NEEDS_TABLE",
+                   "the rows cannot be put back, because the copy has been through a dump, which renumbers tables and "
+                   "columns. To get the old values as a table, add: --as changed_rows");
+  }
+  ChangeRestore run(session, std::move(logs), options);
+  if (!options.as.empty()) return run.export_table();
+  return options.dry_run ? run.forecast() : run.restore(on_batch);
+}
+
+}  // namespace syzygy::dropped

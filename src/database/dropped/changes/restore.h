@@ -1,0 +1,42 @@
+// restore.h - puts back the rows that a migration has overwritten or deleted, from its change logs (docs/dropped.md).
+//
+// Each batch commits with a note of its rows in the log's journal, and every run begins by folding the entries that no
+// journal lists. So the same call continues after any interruption, and never touches a row that has returned.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "dropped/changes/outcome.h"
+#include "dropped/description.h"
+#include "dropped/restore.h"
+#include "dropped/session.h"
+
+namespace syzygy::dropped {
+
+struct OutcomeCount {
+  std::string table;
+  RowOutcome outcome;
+  std::string cause;  // of a rejection, such as "constraint users_email_key"
+  std::uint64_t rows = 0;
+};
+
+struct ChangesRestored {
+  std::vector<OutcomeCount> counts;  // of this run, by table; none for --as
+  std::uint64_t exported = 0;        // the rows of the table of --as
+  bool resumes = false;              // an earlier run has returned rows
+  bool has_updates = false;
+
+  [[nodiscard]] std::uint64_t returned() const;
+  [[nodiscard]] std::uint64_t skipped() const;
+};
+
+// `logs` are those of one migration, the oldest first. `on_batch` gets a share from 0 to 1.
+// Errors: COPY_LOST, RESTORE_NEEDS_TABLE, RESTORE_NO_DESTINATION, RESTORE_EXISTS and RESTORE_FIRES_TRIGGERS, with which
+// nothing has changed; and those of CopySession::write().
+Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options,
+                                        const std::function<void(double done)>& on_batch);
+
+}  // namespace syzygy::dropped

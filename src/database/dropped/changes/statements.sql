@@ -1,0 +1,98 @@
+-- Writes the SQL that judges and restores the rows of _nets, for the tables as they are now. A job is the updated rows of one form, or its
+-- deleted rows. In the generated SQL, `net` is a row of _nets, `live` the table's row, and $1 an array of IDs.
+--
+-- Creates _columns, _jobs, and _outcomes, which gets a row for each net change that has been decided.
+declare
+  request jsonb := current_setting('syzygy.request');
+  is_real boolean := request ->> 'mode' = 'restore';
+begin
+  create unlogged table {work}_outcomes (id bigint primary key, job int, outcome text, detail text);
+  insert into {work}_outcomes select id, job, verdict from {work}_nets where verdict is not null;
+
+  -- Values are compared as text, because a type may have no equality, or one under which 1.5 equals 1.50. The text of a reg* type depends
+  -- on the search path.
+  create unlogged table {work}_columns as
+  with written as materialized (
+    select distinct form, number from (select form, before, after, jsonb_object_keys(after) as number from {work}_nets) cell
+    where before -> number <> after -> number)
+  select form, number, attname, name, bare_type, attcollation, live_text, number = any (identity) as identifies,
+    (form, number) in (table written) and number <> all (read_only) as is_written,
+    format('(net.before ->> %L)::%s', number, type) as old_value,
+    format('net.before -> %1$L <> net.after -> %1$L', number) as is_changed,
+    format(holds, live_text, name, 'before', number, type) as holds_old,
+    format(holds, live_text, name, 'after', number, type) as holds_new,
+    (select format('operator(%s.%s)', oprnamespace::regnamespace, oprname)
+     from pg_index cross join generate_series(0, indnkeyatts - 1) place join pg_opclass class on class.oid = indclass[place]
+       join pg_amop on amopfamily = opcfamily and amoplefttype = opcintype and amoprighttype = opcintype and amopstrategy = 3
+       join pg_operator on pg_operator.oid = amopopr
+     where has_key and indrelid = relation and indisunique and indisvalid and not indisexclusion and indpred is null and indkey[place] = attnum
+       and indkey[0:indnkeyatts - 1]::text[] <@ identity limit 1) as key_operator,
+    exists (select from pg_constraint where conrelid = relation and confupdtype = 'c' and attnum = any (conkey)) as follows_parent
+  from {work}_forms cross join unnest(identity || others) number
+    join pg_attribute on attrelid = relation and attnum = number::int and not attisdropped
+    cross join lateral (
+      select quote_ident(attname), format_type(atttypid, atttypmod),
+        format('case when pg_catalog.num_nulls(live.%1$I) = 0 then pg_catalog.concat(live.%1$I) collate "C" end', attname),
+        case when format_type(atttypid, null) ~ '^reg\w+(\[\])?$' then 'live.%2$s is not distinct from (net.%3$s ->> %4$L)::%5$s'
+          else '%1$s is not distinct from net.%3$s ->> %4$L' end) spelled (name, type, live_text, holds)
+    cross join lateral (
+      with recursive chain (id, depth) as (
+        select atttypid, 0 union all select typbasetype, depth + 1 from chain join pg_type on oid = id where typtype = 'd')
+      select id from chain order by depth desc limit 1) base (bare_type)
+  where target is not null and number <> all (retyped);
+
+  -- `sought` is a subquery for the key of `net`, and `is_found` a condition on it and `live`. ON UPDATE CASCADE may have given a row its old
+  -- key already. Without an index, order.sql finds the rows beforehand.
+  create unlogged table {work}_jobs as
+  select job, form, is_deleted, row_count, is_indexed, key_follows_parent, {definition} as definition,
+    case when not is_indexed then '(select * from {work}_places place where place.id = net.id)'
+      when is_deleted then '(select net.before as cells)'
+      when key_follows_parent then format('(select case when exists (select from (select net.before as cells) sought, %s live where %s)
+        then net.before else net.after end as cells offset 0)', target_rows, by_key)
+      else '(select net.after as cells)' end as sought,
+    case when is_indexed then by_key else 'live.ctid = sought.place and live.tableoid = sought.part and ' || by_text end as is_found,
+    format('net.job = %s and %s', job, case when is_real then 'net.id = any ($1)' else 'net.verdict is null' end) as is_chosen,
+    null::text as judgement, null::text as change, null::text as comparison
+  from (select job, form, job % 2 = 1 as is_deleted, count(*) filter (where verdict is null) as row_count from {work}_nets group by job, form) counted
+    join {work}_forms using (form)
+    cross join lateral (
+      select bool_and(key_operator is not null), bool_or(follows_parent and is_written),
+        string_agg(format('live.%s::%s %s (sought.cells ->> %L)::%2$s', name, format_type(bare_type, -1), key_operator, number), ' and '),
+        string_agg(format('%s is not distinct from sought.cells ->> %L', live_text, number), ' and ')
+      from {work}_columns col where col.form = counted.form and identifies) key (is_indexed, key_follows_parent, by_key, by_text);
+
+  -- `judgement` returns each row's ID and outcome. `change` is for a WITH query named job_N. `comparison` reads that, and returns the ID of
+  -- each row that was written, and whether it equals the copy.
+  update {work}_jobs jobs set (judgement, change, comparison) = (
+    select format($$select net.id, case when state.is_due is null then 'row_gone'
+          when not state.is_newer then case when state.is_due then 'restored' else 'already_back' end
+          when state.is_due and %L then 'partial' else 'written_later' end
+        from {work}_nets net left join lateral (
+          select (%s) is true, (%s) is true from %s sought, %s live where %s %s) state (is_due, is_newer) on true where %s$$,
+        request ->> 'partial', coalesce(string_agg(format('%s and %s', is_changed, holds_new), ' or '), 'false'),
+        coalesce(string_agg(format('%s and not (%s or %s)', is_changed, holds_new, holds_old), ' or '), 'false'),
+        sought, target_rows, is_found, case when is_real then 'for no key update of live' end, is_chosen),
+      'update ' || target_rows || ' live set '
+        || string_agg(format('%s = case when %s and %s then %s else live.%1$s end', name, is_changed, holds_new, old_value), ', ')
+        || format(' from {work}_nets net, lateral %s sought where %s and %s returning net.id, (%s) as is_effective, (%s) is not true as is_equal',
+          sought, is_chosen, is_found, string_agg(format('%s and %s', is_changed, holds_old), ' or '),
+          string_agg(format('%s and not (%s)', is_changed, holds_old), ' or ')),
+      format('select id, is_equal from job_%s where is_effective', job)
+    from {work}_columns col where col.form = jobs.form and is_written)
+  from {work}_forms forms where forms.form = jobs.form and row_count > 0 and not is_deleted;
+
+  -- A column that was added since gets the value that it gave the other rows. Django drops its default at once.
+  update {work}_jobs jobs set (judgement, change, comparison) = (
+    select format($$select net.id, case when %L and exists (select from %s sought, %s live where %s offset 0) then 'key_reused' else 'restored' end
+        from {work}_nets net where %s$$, has_key, sought, target_rows, is_found, is_chosen),
+      format('insert into %s as live (%s) overriding system value select %s from {work}_nets net where %s returning row(%s)::text as image',
+        target, string_agg(name, ', '), string_agg(old_value, ', '), is_chosen, string_agg('live.' || name, ', ')),
+      format('(select net.id, row(%s)::text in (table job_%s) from {work}_nets net where %s limit (select count(*) from job_%2$s))',
+        string_agg(old_value, ', '), job, is_chosen)
+    from (select name, old_value from {work}_columns col where col.form = jobs.form
+          union all select quote_ident(attname), format('%L::%s', (attmissingval::text::text[])[1], format_type(atttypid, atttypmod)) from pg_attribute
+          where attrelid = relation and atthasmissing and not attisdropped and not layout -> 'columns' ? attnum::text) inserted)
+  from {work}_forms forms where forms.form = jobs.form and row_count > 0 and is_deleted;
+  create index on {work}_jobs (job);
+  create index on {work}_forms (form);
+end

@@ -1,0 +1,29 @@
+// changed_rows.h - `syzygy dropped restore MIGRATION`: restores the rows that it has changed, and says what is left.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "dropped/changes/restore.h"
+#include "workflow/failure.h"
+
+namespace syzygy::workflow {
+
+struct ChangesReport {
+  std::string migration;
+  dropped::ChangesRestored restored;
+  std::vector<dropped::Gap> gaps;
+  std::vector<std::string> notes;  // sentences
+
+  // Something is missing, and no run has returned a row.
+  [[nodiscard]] bool is_ineffective() const {
+    return restored.returned() == 0 && !restored.resumes && (restored.skipped() > 0 || !gaps.empty());
+  }
+};
+
+// `logs` are among `copies`. Errors: those of dropped::restore_changes().
+Result<ChangesReport> restore_changed_rows(const Context& context, dropped::CopySession& session,
+                                           const std::vector<dropped::Copy>& copies,
+                                           const std::vector<dropped::Copy>& logs, const DroppedOptions& options);
+
+}  // namespace syzygy::workflow
