@@ -18,7 +18,7 @@ _WIDTH = 160
 _HARMS = {"failed": "failed request", "lost": "lost value", "wrong": "wrong read", "mistyped": "wrong type"}
 _ACCEPTED = {
     "failed": "Prepared statements fail until they are prepared again. The author [accepted that](recipes.md#change-a-type).",
-    "mistyped": "New code reads numbers until the swap, and strings afterwards. The author [chose that](split.md#changing-a-type).",
+    "mistyped": "New code reads numbers until the swap, and strings afterwards. The author [chose that](clients.md#a-wider-integer).",
 }
 
 
