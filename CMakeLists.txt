@@ -26,7 +26,7 @@ foreach(folder IN ITEMS
     src/coordinator/transport/listen src/coordinator/transport/wire src/coordinator/transport/grpc src/coordinator/transport/http
     src/migration
     src/database/db src/database/history src/database/applier src/database/workload src/database/scratch
-    src/database/verify src/database/schema src/database/rows src/database/dropped src/database/capture
+    src/database/verify src/database/schema src/database/rows src/database/dropped src/database/rehearsal src/database/capture
     daemon client/cpp src/workflow client/cli client/python tests)
   if(folder MATCHES "^(tests|client/python)$" AND NOT BUILD_TESTING)
     continue()

@@ -12,7 +12,8 @@ syzygy_library(syzygy_cli_portable
   commands/check.cpp commands/explain.cpp commands/init.cpp commands/lint.cpp commands/new.cpp commands/plan.cpp commands/split.cpp commands/withdraw.cpp
   lint/output.cpp lint/report.cpp
   output/check_report.cpp output/container.cpp output/line_diff.cpp output/progress_reporter.cpp output/question.cpp output/result.cpp output/row_report.cpp
-  run/process_exit.cpp reason.cpp)
+  run/process_exit.cpp reason.cpp
+  output/markdown.cpp)
 target_link_libraries(syzygy_cli_portable PUBLIC syzygy_cli_settings syzygy_workflow_portable syzygy_verify_rules Boost::json)
 if(SYZYGY_PORTABLE OR BUILD_TESTING)
   add_executable(syzygy-portable portable_main.cpp)
@@ -31,7 +32,8 @@ syzygy_library(syzygy_cli
   commands/dropped.cpp commands/workload.cpp
   output/activity_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/run_result.cpp output/target_report.cpp
   run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp
-  output/steps_json.cpp)
+  output/steps_json.cpp
+  output/rehearsal_report.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_portable syzygy_workflow syzygy_access)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli syzygy_grpc_log)

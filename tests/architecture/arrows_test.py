@@ -3,6 +3,7 @@
 base <- {access, address, round};  address <- store;  {round, store} <- engine <- api <- transport <- daemon
 base <- migration <- db <- history <- applier <- workflow <- client/cli;  db <- {workload, scratch} <- verify <- workflow
 {applier, scratch} <- schema <- capture <- workflow;  db <- {rows, dropped} <- workflow;  {round, client/cpp} <- workflow
+applier <- rehearsal <- workflow
 access <- {api, client/cli}.  client/cpp sees only proto and base.  round and store meet only in engine and above it.
 
 src/workflow never prints, and only the two main files and the commands themselves include client/cli/commands.
@@ -27,6 +28,7 @@ DATABASE = {
     "schema",
     "rows",
     "dropped",
+    "rehearsal",
     "history",
     "db",
     "migration",
@@ -50,6 +52,7 @@ MAY_INCLUDE = {
     "src/database/scratch": {"scratch", "db", "migration", "address", "base"},
     "src/database/rows": {"rows", "db", "migration", "base"},
     "src/database/dropped": {"dropped", "db", "migration", "address", "base"},
+    "src/database/rehearsal": {"rehearsal", "applier", "db", "migration", "base"},
     "src/database/verify": {"verify", "scratch", "workload", "db", "migration", "base"},
     "src/database/schema": {"schema", "scratch", "applier", "history", "db", "migration", "address", "base"},
     "src/database/capture": {"capture", "schema", "scratch", "history", "db", "migration", "address", "base"},
@@ -144,6 +147,7 @@ PROGRAMS = {
         "src/database/schema",
         "src/database/rows",
         "src/database/dropped",
+        "src/database/rehearsal",
         "src/workflow",
         "client",
     ),

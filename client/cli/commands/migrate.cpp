@@ -2,11 +2,13 @@
 #include "workflow/run/migrate.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
+#include "client/cli/output/rehearsal_report.h"
 #include "client/cli/output/run_result.h"
 #include "client/cli/reason.h"
 #include "client/cli/run/process_exit.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/run/direct.h"
+#include "workflow/run/rehearsal.h"
 #include "workflow/run/usage_veto.h"
 
 namespace syzygy::cli {
@@ -31,6 +33,17 @@ Attempt<void> require_settings(const Context& context, const MigrateArgs& args) 
   return args.plan_only ? Attempt<void>{} : require_party(context);
 }
 
+Exit rehearse(const Context& context, const MigrateArgs& args) {
+  if (args.local_given || args.break_glass || args.plan_only)
+    return exit_with(kExitUsage,
+                     "--rehearse cannot be combined with --local, --break-glass or --dry-run; remove either");
+  SYZYGY_TRY(require_project(context));
+  end_on_signal(false);
+  const workflow::Ended ended = SYZYGY_TRY(run_rehearsal(context));
+  print_rehearsal(context.settings, ended);
+  return finish(context, ended);
+}
+
 }  // namespace
 
 Exit run_command(const Context& context, const MigrateArgs& args) {
@@ -39,6 +52,8 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
     return exit_with(
         kExitUsage, "--pre-deploy and --post-deploy are mutually exclusive; omit both to apply all pending migrations");
   }
+  if (s.rehearse) return rehearse(context, args);
+  if (s.output == "markdown") return exit_with(kExitUsage, "--output markdown needs --rehearse; use text or json");
   SYZYGY_TRY(require_settings(context, args));
   const std::string why = args.plan_only ? "" : unused_for_refusal(s, args);
   if (!why.empty()) return exit_with(kExitUsage, why);
@@ -53,6 +68,7 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
   }
   end_on_signal(false);
   if (args.break_glass || s.local) return finish_direct(context, run_direct(context, opened, args));
+  SYZYGY_TRY(workflow::refuse_rehearsal_copy(opened.target()));
   // The client connects in the background while the database is read.
   const auto client = SYZYGY_TRY(open_client(context));
   return finish(context, run_coordinated(context, args, client, std::move(opened)));

@@ -90,7 +90,7 @@ std::string invalid_repeatable(const Flags& flags, const Settings& s) {
     const std::string word = answer.substr(answer.rfind('=') + 1);
     if (word != "run" && word != "skip") return "--repeatable takes run, skip, FILE=run or FILE=skip";
   }
-  if (s.pre_deploy || s.post_deploy) return {};
+  if (s.pre_deploy || s.post_deploy || s.rehearse) return {};
   return "--repeatable needs --pre-deploy or --post-deploy; without a stage, migrate runs every changed R__ file";
 }
 

@@ -9,8 +9,8 @@ namespace {
 // application happens to set would change what the command does.
 bool reads_database_url(const Settings& s) {
   if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
-  return s.local || s.command == "list" || s.command == "abandon" || s.command == "backfill" || s.command == "drift" ||
-         s.command == "dropped";
+  return s.local || s.rehearse || s.command == "list" || s.command == "abandon" || s.command == "backfill" ||
+         s.command == "drift" || s.command == "dropped";
 }
 
 // A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
@@ -56,6 +56,7 @@ Exit codes: 0 written; 2 usage or git error; 65 no such merged migration, or it 
 
 std::string resolve_local(const Flags& flags, Settings& s, const Arguments& arguments,
                           const std::function<const char*(const std::string&)>& environment) {
+  if (s.rehearse) s.local = false;  // of syzygy.toml or SYZYGY_LOCAL; the command refuses the flag
   if (const auto* args = std::get_if<MigrateArgs>(&arguments); args != nullptr && s.local) {
     if (std::string conflict = conflict_with_local(s, *args); !conflict.empty()) return conflict;
   }

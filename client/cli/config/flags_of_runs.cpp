@@ -11,12 +11,18 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   flags->yes("--local", s.local,
              "Migrate a development database without a daemon or release gate; --database defaults to DATABASE_URL. "
              "Refused if a daemon coordinates the database");
+  sub->add_flag("--rehearse", s.rehearse,
+                "Apply both stages to a copy of the database, without a daemon, and report each step's time, locks and "
+                "rows. The copy must have the schema syzygy_rehearsal. Only on the command line");
   add_round(*flags, s);
   add_database(*flags, s);
   add_replicas(*flags, s);
   add_directory(*flags, s);
   add_daemon(*flags, s);
-  add_output(*flags, s);
+  flags
+      ->one_of("--output", s.output, "Output format: text, json or, with --rehearse, markdown",
+               {"text", "json", "markdown"})
+      ->capture_default_str();
   add_vote(*flags, s);
   {
     const Flags::Group gate(*flags, "Release gate");

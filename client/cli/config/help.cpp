@@ -65,6 +65,7 @@ Options:
   --post-deploy         Apply the others, once every region has deployed and the old release has stopped
   --deployed            With --post-deploy, in the pipeline: the region has deployed this release, even if no instance runs
   --local               Migrate a development database, without a daemon
+  --rehearse            Migrate a marked copy of production, and report each step's time, locks and rows
   --dry-run             Print the plan without applying it
   --region TEXT         This region's name, one of the regions in syzygy.toml [SYZYGY_REGION]
   --release TEXT        Name of the release being deployed, e.g. v42 [SYZYGY_RELEASE]
@@ -72,7 +73,7 @@ Options:
   --dir TEXT            The migrations directory
   --hold DURATION       Time to allow for a rollback after the old release has stopped [0]
   --timeout DURATION    How long to wait. With regions, --post-deploy waits only if this is set [30m]
-  --output TEXT         text or json [text]
+  --output TEXT         text, json or, with --rehearse, markdown [text]
 
 Examples, with target, daemon and regions in syzygy.toml:
   syzygy migrate --local          # on a development machine

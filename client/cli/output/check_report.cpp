@@ -13,6 +13,7 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "client/cli/lint/output.h"
+#include "client/cli/output/markdown.h"
 #include "client/cli/output/row_report.h"
 #include "migration/rules/rules.h"
 #include "workflow/check/git.h"
@@ -28,7 +29,6 @@ using workflow::CheckReport;
 // They keep a comment below GitHub's limit of 65,536 characters.
 constexpr std::size_t kCommentFilesMax = 25;  // of each stage
 constexpr std::size_t kCommentNotesMax = 10;  // problems, and findings
-constexpr std::size_t kCommentNoteBytesMax = 1'500;
 
 // Prisma and Diesel give each migration a folder, and every file the same name.
 std::string base_name(const std::filesystem::path& path) {
@@ -193,7 +193,7 @@ std::string check_as_lines(const CheckReport& report, std::string_view format, s
   for (const workflow::SkippedCheck& skipped : report.skipped) text += "not checked: " + skipped.message + "\n\n";
   for (const CheckProblem& problem : report.problems) {
     text += format == "github" ? annotation_of(problem, report.directory)
-                               : describe(problem.diagnostic, {.columns = columns}) + "\n\n";
+                               : describe(problem.diagnostic, {.columns = columns, .wraps_answers = true}) + "\n\n";
   }
   return text + verdict_lines(report);
 }
@@ -250,26 +250,6 @@ std::string check_as_json(const CheckReport& report) {
 }
 
 // ---- markdown: all text from the repository is code, so it cannot add markup, links or mentions
-
-std::string backticks_around(std::string_view text, std::size_t least) {
-  std::string fence(least, '`');
-  while (text.contains(fence)) fence += '`';
-  return fence;
-}
-
-std::string code_span(const std::string& raw) {
-  const std::string text = escape_controls(raw);
-  const std::string fence = backticks_around(text, 1);
-  const std::string padding = text.contains('`') ? " " : "";
-  return fence + padding + text + padding + fence;
-}
-
-std::string code_block(const std::string& raw) {
-  const std::string text =
-      sanitize_text(raw.substr(0, kCommentNoteBytesMax)) + (raw.size() > kCommentNoteBytesMax ? " ..." : "");
-  const std::string fence = backticks_around(text, 3);
-  return fence + "text\n" + text + "\n" + fence + "\n\n";
-}
 
 std::string stage_section(std::string_view title, const std::vector<CheckedFile>& files) {
   std::string text = fmt::format("**{}**\n\n", title);

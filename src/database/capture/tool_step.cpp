@@ -151,6 +151,7 @@ class AddressCheck {
       if (!waits) watching = std::unexpected(waits.error());
       if (waits && !waits->front().front().empty()) {
         reader = waits->front().front() == "t" ? Reader::kTool : Reader::kUnnamed;
+        static_cast<void>(session->one("commit", {}));  // a rehearsal would take a rollback for the tool's
         session.reset();
       }
       return watching && (reader || !is_over(limit)) && run_.may_continue();

@@ -1,5 +1,5 @@
 // direct.h - applies migrations without a daemon: `migrate --local` and `redo` on a development database, and `migrate
-// --break-glass` in an emergency.
+// --break-glass` in an emergency. Each stage of a rehearsal (rehearsal.h) is such a run too.
 //
 // All of them hold the fence and the step lock for the whole run. A local run (Config::local) refuses a database that
 // a daemon coordinates, and has no release gate. A break-glass run is audited, and holds back post-deploy steps.

@@ -11,6 +11,7 @@
 #include "workflow/pending/migrations.h"
 #include "workflow/run/cancellation.h"
 #include "workflow/run/child.h"
+#include "workflow/run/rehearsal.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
 #include "workflow/text/progress.h"
@@ -266,6 +267,7 @@ Attempt<std::unique_ptr<applier::Target>> open_exec_target(const Context& contex
     return exit_with(kExitUsage, "--mode " + args.mode + " needs --database to check for the DDL guard");
   }
   auto target = applier::open_target(context.config.database, target_options(context, Reach::kWithRetries));
+  if (target) SYZYGY_TRY(refuse_rehearsal_copy(**target));
   const auto prepared = target ? (*target)->prepare() : std::unexpected(target.error());
   if (!prepared) return exit_with(kExitDatabase, prepared.error().message);
   if (std::string lacks = needs_guard ? guard_problem(args, **target) : ""; !lacks.empty())

@@ -39,6 +39,7 @@ std::string directory_flags(const Config& config) {
 }
 
 std::string round_flags(const Config& config) {
+  if (config.rehearse) return " --rehearse";
   if (config.local) return " --local";
   std::string text = flag_text(config.regions.empty() ? "--party" : "--region", config.party, "");
   const std::string regions = join_text(config.regions, ",");

@@ -30,6 +30,8 @@ GITHUB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "github-schema.yml")
 GITLAB_SCHEMA = os.path.join(ROOT, "deploy", "ci", "gitlab-schema.yml")
 GITHUB_CAPTURE = os.path.join(ROOT, "deploy", "ci", "github-capture.yml")
 GITLAB_CAPTURE = os.path.join(ROOT, "deploy", "ci", "gitlab-capture.yml")
+GITHUB_REHEARSE = os.path.join(ROOT, "deploy", "ci", "github-rehearse.yml")
+GITLAB_REHEARSE = os.path.join(ROOT, "deploy", "ci", "gitlab-rehearse.yml")
 RELEASE = os.path.join(ROOT, ".github", "workflows", "release.yml")
 PULL_REQUEST = os.path.join(ROOT, ".github", "workflows", "pull-request.yml")
 CHECKS = os.path.join(ROOT, ".github", "workflows", "checks.yml")
@@ -73,8 +75,11 @@ def python(*arguments: str, cwd: str = ROOT, **env: str) -> "subprocess.Complete
 class CiTest(unittest.TestCase):
     def test_schemas(self) -> None:
         for schema, paths in (
-            ("vendor.github-workflows", [GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA, GITHUB_CAPTURE, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY]),
-            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA, GITLAB_CAPTURE]),
+            (
+                "vendor.github-workflows",
+                [GITHUB, GITHUB_DEPLOY, GITHUB_SCHEMA, GITHUB_CAPTURE, GITHUB_REHEARSE, RELEASE, PULL_REQUEST, CHECKS, NIGHTLY],
+            ),
+            ("vendor.gitlab-ci", [GITLAB, GITLAB_DEPLOY, GITLAB_SCHEMA, GITLAB_CAPTURE, GITLAB_REHEARSE]),
         ):
             done = python("check_jsonschema", "--builtin-schema", schema, *paths)
             self.assertEqual(done.returncode, 0, done.stdout)
@@ -147,7 +152,7 @@ class CiTest(unittest.TestCase):
         self.assertNotIn("--env REGISTRY_PASSWORD", done.stdout)
 
     def test_a_check_logs_in_first_if_it_has_the_secrets(self) -> None:
-        for path in (GITHUB, GITHUB_SCHEMA):
+        for path in (GITHUB, GITHUB_SCHEMA, GITHUB_REHEARSE):
             (job,) = load(path)["jobs"].values()
             first = next(step["run"] for step in job["steps"] if "run" in step)
             for password, expected in {"secret": "docker login --username ci --password-stdin registry.example.com\n", "": ""}.items():

@@ -266,6 +266,16 @@ until psql "$SUBSCRIBER_URL" -c 'TABLE users' | grep -q new; do sleep 0.1; done
     def test_row_counts(self):
         self.locally(examples("docs/rows.md", "See what a step changed"))
 
+    def test_a_rehearsal(self):
+        release = """\
+COPY=$DATABASE_URL
+psql "$COPY" -c "INSERT INTO users (id, name) SELECT generate_series(100, 199), 'test'" \\
+  -c 'CREATE TABLE invoices (user_id int REFERENCES users ON DELETE CASCADE); INSERT INTO invoices SELECT 100 FROM generate_series(1, 300)'
+echo 'ALTER TABLE users ADD phone text;' > migrations/0002_phone.sql
+printf -- '-- syzygy:stage post_deploy\\nDELETE FROM users WHERE id >= 100;' > migrations/0003_test_users.sql
+"""
+        self.locally(examples("docs/rehearse.md", ""), release)
+
     def test_json_output(self):
         self.in_a_region(examples("docs/api.md", "JSON output"))
 

@@ -26,6 +26,11 @@ bool block_mentions(const migration::PlannedStep& step, const std::vector<std::s
 
 }  // namespace
 
+void StepCounter::rehearse(std::unique_ptr<StepProbe> probe) {
+  probe_ = std::move(probe);
+  counting_.begin_rehearsal();
+}
+
 void StepCounter::begin(const migration::PlannedStep& step) {
   if (current_ && current_->step == step.step && !is_one_transaction_) return;
   current_.emplace();
@@ -38,6 +43,7 @@ void StepCounter::begin(const migration::PlannedStep& step) {
   if (step_has_action<migration::op::Truncate>(step)) note(Caveat::kTruncated);
   counting_.start();
   if (is_tool_step) counting_.note_uncounted();  // the tool has its own sessions
+  if (probe_) probe_->begin(step);
   began_ = db::Steady::now();
 }
 
@@ -62,6 +68,7 @@ const StepReport* StepCounter::finish(bool applied) {
   finished.took = db::since(began_);
   if (!applied && is_one_transaction_) finished.caveats.erase(Caveat::kTruncated);
   db::Counted counted = counting_.stop();
+  if (probe_) probe_->finish(counted, finished);
   for (const auto& [name, rows] : counted.tables) finished.tables[name].rows = rows;
   std::erase_if(finished.tables, [&](const auto& table) { return is_left_out(table.first); });
   if (counted.incomplete) finished.caveats.insert(Caveat::kIncomplete);

@@ -16,9 +16,21 @@
 
 namespace syzygy::applier {
 
+// Measures what the applier's own session cannot.
+class StepProbe {
+ public:
+  virtual ~StepProbe() = default;
+  virtual void begin(const migration::PlannedStep& step) = 0;
+  // Completes what the applier's session has counted, and adds the rest to `step`.
+  virtual void finish(db::Counted& counted, StepReport& step) = 0;
+};
+
 class StepCounter {
  public:
   explicit StepCounter(db::Counting& counting) : counting_(counting) {}
+
+  // Makes the later reports those of a rehearsal.
+  void rehearse(std::unique_ptr<StepProbe> probe);
 
   // Continues the report if the same step is being resumed.
   void begin(const migration::PlannedStep& step);
@@ -34,6 +46,7 @@ class StepCounter {
   [[nodiscard]] bool is_left_out(const std::string& table) const;
 
   db::Counting& counting_;
+  std::unique_ptr<StepProbe> probe_;
   std::vector<std::string> left_out_;  // the parts of its name
   std::vector<StepReport> reports_;
   // Of the step that is running:

@@ -1,0 +1,2 @@
+syzygy_library(syzygy_rehearsal probe.cpp table_states.cpp)
+target_link_libraries(syzygy_rehearsal PUBLIC syzygy_applier)
