@@ -8,8 +8,8 @@ import re
 from pathlib import Path
 
 from . import advice
-from .environment import Environment, World
-from .recipes import Recipe
+from .environment import Environment, Mishap, Region, World
+from .recipes import Recipe, Result
 from .repository import Migration, Release, Repository
 from .team import Team
 
@@ -53,6 +53,7 @@ class FlywayTeam(Team):
         self.shown: list[str] = []  # the columns of the view on main, besides id
         self.hidden: list[str] = []  # the other columns of the table
         self.shipped = [self.latest]
+        self.refused_in: set[str] = set()  # the regions whose last job was a refused rollback
 
     def happen(self, event: str) -> None:
         super().happen(event)
@@ -60,6 +61,17 @@ class FlywayTeam(Team):
             self.ask(release, WITH_DATABASE)
         release = self.random.choice(self.shipped)
         self.ask(release, "DATABASE_URL= syzygy can-deploy " + self.random.choice(("--dir migrations", f"--release {release.commit}")))
+
+    def job(self, environment: Environment, region: Region, release: Release, mishap: Mishap = Mishap.NONE) -> Result:
+        """Even after a refused rollback, the region's next edit of the view may be a hotfix, so `migrate` asks."""
+        result = super().job(environment, region, release, mishap)
+        answer = re.search(r"syzygy migrate --pre-deploy --repeatable \w+=run .*", result.output)
+        if answer and region.name in self.refused_in and release == self.latest:
+            advice.run_as_printed(environment, release, answer[0])
+            result = super().job(environment, region, release, mishap)
+        if result.passed:
+            self.refused_in.discard(region.name)
+        return result
 
     def release_main(self, subject: str) -> None:
         """The previous release is finished first, or a pre-deploy edit of the view would contain its pending removal."""
@@ -89,6 +101,7 @@ class FlywayTeam(Team):
         while "lacks post-deploy" in (refusal := self.ask(release, WITH_DATABASE)):
             if self.production.query_error(release):
                 assert not self.job(self.production, region, release).passed, f"{release} was deployed, although its query fails"
+                self.refused_in.add(region.name)
                 self.happened["refused rollback"] += 1
                 return
             command = re.search(r"syzygy presence compatible .*", refusal)[0]
