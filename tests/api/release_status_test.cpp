@@ -124,7 +124,7 @@ TEST_F(ReleaseState, ARegionThatHasNotDeployedIsNeitherRolledBackNorOfferedToBeS
   vote("eu");
   stop("us", "v1");
   start("us", "v1");
-  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for us to deploy it and vote.");
+  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for region us to deploy it and vote.");
   EXPECT_EQ(cause().label, "Rolling out");
   ASSERT_EQ(cause().next.size(), 1U);
   EXPECT_EQ(cause().next[0].command, "syzygy presence --target shop");
@@ -140,7 +140,7 @@ TEST_F(ReleaseState, AnOldInstanceNeedsAnOperatorAnHourAfterTheLastVote) {
   deploy("eu", "v2", "v1");
   vote("eu");
   start("us", "v2");
-  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for us to deploy it and vote.");
+  EXPECT_EQ(cause().text, "v2 is live in 1 of 2 regions. Waiting for region us to deploy it and vote.");
   vote("us");
   const auto after_minutes = [&](int minutes) {
     for (int i = 0; i < minutes; ++i) {

@@ -140,7 +140,12 @@ class Gathering {
 
   void on_hold(const round::GateView& gate) {
     out_.label = "On hold";
-    out_.add("The release gate holds " + name_of(gate.step) + " until the hold ends.");
+    // The clients print that time just above, in the reader's time zone.
+    const auto summary = record_.annex.summaries.find(round::key_of(r_.plan.steps[gate.step]));
+    const std::string change = summary == record_.annex.summaries.end() || summary->second.empty()
+                                   ? name_of(gate.step)
+                                   : r_.plan.steps[gate.step].id.value + " (" + summary->second + ")";
+    out_.add("Migration " + change + " can be applied when the hold ends.");
     if (round::has_old_code_returned(gate)) {
       const round::Stopped& old = *gate.hold_restarted_by;
       out_.add("It was restarted, because " + round::release_text(old) + " ran again in " + old.party.value +
@@ -412,7 +417,8 @@ class Gathering {
     }
   }
 
-  // "v42 is live in 1 of 3 regions. Waiting for ap, us to deploy it and vote." REQUIRES: all missing parties are named.
+  // "v42 is live in 1 of 3 regions. Waiting for regions ap, us to deploy it and vote."
+  // REQUIRES: all missing parties are named.
   void explain_rollout(const ReleaseName& release) {
     std::set<PartyName> live = here_;
     const std::vector<round::Running> running = round::running(record_.gate);
@@ -434,7 +440,8 @@ class Gathering {
         std::ranges::all_of(out_.missing, [&](const PartyName& party) { return live.contains(party); });
     out_.add(abbreviated(release) + " is live in " + std::to_string(live.size()) + " of " + std::to_string(all.size()) +
              " regions.");
-    out_.add("Waiting for " + names_of(out_.missing) + " to " + (deployed ? "vote for it." : "deploy it and vote."));
+    out_.add((out_.missing.size() == 1 ? "Waiting for region " : "Waiting for regions ") + names_of(out_.missing) +
+             " to " + (deployed ? "vote for it." : "deploy it and vote."));
   }
 
   void explain_wait(std::size_t count) {

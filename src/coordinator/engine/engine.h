@@ -38,6 +38,7 @@ struct TargetState {
   round::Record record;
   Instant at;  // the store's time at which it was committed
   bool frozen = false;
+  Duration presence_lease{0};  // the record has only the end of each lease
 };
 using TargetStatePtr = std::shared_ptr<const TargetState>;
 

@@ -4,7 +4,7 @@ import contextlib
 import threading
 import unittest
 
-from ..support.daemon import Daemon
+from ..support.daemon import Daemon, get_json
 from ..support.processes import SLOWNESS, wait_until
 from .api import Api, listed, new_request, step
 from .case import DashboardCase
@@ -107,11 +107,12 @@ class Release(DashboardCase):
         self.vote("eu-west")
         self.deploy("ap-south")
         self.vote("ap-south")
-        self.first_screen("Rolling out", "v42 is live in 2 of 3 regions. Waiting for us-east to deploy it and vote.")
+        self.first_screen("Rolling out", "v42 is live in 2 of 3 regions. Waiting for region us-east to deploy it and vote.")
         self.assertEqual(self.offers(), ["pause", "sever"])
         self.deploy("us-east")
         self.deploy("us-east", "v41", "v42")
         self.first_screen("Rolled back", "us-east rolled back from v42 to v41. v42 is live in 2 of 3 regions.", "v41 in us-east")
+        self.assertEqual(self.browser.all('details[data-key="votes"]:not([open]) > summary'), ["Votes: 2 of 3"])
         self.assertIn("rolled back from v42 at ", self.browser.text('[data-region="us-east"]'))
         self.assertEqual(self.offers(), ["pause", "sever"])
 
@@ -158,6 +159,10 @@ class Release(DashboardCase):
         self.assertEqual(self.browser.all(".cause .sentence"), ["The release gate holds 0042_drop_fax."])
         self.assertEqual(self.browser.all(".cause .counts li"), ["2 voted", "1 suspended"])
         self.assertEqual(self.offers(), ["gone", "pause", "sever"])
+        (crashed,) = (
+            each for each in get_json(f"{self.daemon.url}/v1/targets/{self.target}/presences")["instances"] if each["instance"] == "crashed"
+        )
+        self.assertEqual(crashed["seen"], crashed["since"])  # its only report
         self.confirm("gone")
         self.browser.wait_text(".head .pill", "Rolled back")
         self.browser.open("about:blank")  # before its daemon stops
@@ -166,7 +171,9 @@ class Release(DashboardCase):
         for region in REGIONS:
             self.deploy(region)
             self.vote(region, hold="7200s", deployed=True)
-        self.first_screen("On hold", "until the hold ends", "v42 in ap-south, eu-west, us-east", "A rollback to v41")
+        self.first_screen(
+            "On hold", "0042 (drop users.fax) can be applied when the hold ends", "v42 in ap-south, eu-west, us-east", "A rollback to v41"
+        )
         self.assertRegex(self.browser.text(".cause"), "^The hold ends at ")
         self.assertEqual(self.offers()[0], "pause")
         self.confirm("pause")
@@ -203,7 +210,7 @@ class Release(DashboardCase):
         for region in REGIONS:
             self.deploy(region)
             self.vote(region, deployed=region != "us-east")
-        self.first_screen("Rolling out", "Waiting for us-east to vote")
+        self.first_screen("Rolling out", "Waiting for region us-east to vote")
         self.assertIn("--deployed --target cart-prod --region us-east --release v42", self.browser.text(".regions"))
         self.assertNotRegex(self.browser.text("main"), "valid until|counts until|expires at")
 

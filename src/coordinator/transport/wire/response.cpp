@@ -620,7 +620,8 @@ v1::ListPresencesResponse to_presences(const engine::TargetState& state, const s
     added.set_release(presence.release.value);
     added.set_host(presence.host);
     *added.mutable_since() = to_proto(presence.since);
-    *added.mutable_seen() = to_proto(std::min(state.at, presence.lease_until));
+    const Instant reported = presence.lease_until - state.presence_lease;
+    *added.mutable_seen() = to_proto(std::min(state.at, std::max(presence.since, reported)));
     added.set_silent(presence.silent);
     added.set_held_back(presence.held_back);
   }

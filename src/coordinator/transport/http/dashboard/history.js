@@ -24,7 +24,7 @@ function eventText(event) {
     const sentence = event.party && event.text.startsWith(event.party) ? event.text : capitalised(event.text);
     return event.actor ? `${sentence} (by ${event.actor})` : sentence;
   }
-  if (kind === 'PARTY_VISITED' && event.text) return `${event.party} ran with ${event.text}`;
+  if (kind === 'PARTY_VISITED' && event.text) return `${event.party} ${EVENTS[kind]}${event.text.replace(/^[^;]*/, '')}`;
   const words = EVENTS[kind] || kind.toLowerCase().replaceAll('_', ' ');
   const whole = event.party && words[0] === words[0].toLowerCase() ? `${event.party} ${words}` : words;
   return [whole, event.text ? `: ${event.text}` : '',

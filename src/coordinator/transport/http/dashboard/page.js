@@ -47,7 +47,7 @@ function visitsSection(target) {
     excuses.length ? [h('h2', null, 'Excused'),
       excuses.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' until ', clock(e.until), `: ${e.reason || 'no reason given'} `,
         act('await', 'Wait for it again…', {party: e.party, target: target.name})))] : null,
-    visits.length ? [h('h2', null, 'Runs with nothing pending'),
+    visits.length ? [h('h2', null, 'Runs with nothing to apply in their stage'),
       h('div', {class: 'scroll'}, h('table', null,
         h('thead', null, h('tr', null, ['Region', 'When', 'Last migration', 'Release', 'Host'].map((t) => h('th', {scope: 'col'}, t)))),
         h('tbody', null, visits.map((v) => h('tr', {'data-visit': v.party}, h('th', {scope: 'row'}, v.party), h('td', null, ago(v.at)),
@@ -226,7 +226,7 @@ document.addEventListener('click', (event) => {
 // A toggle event does not bubble, but can be caught on its way down. What the page itself unfolds is no news.
 document.addEventListener('toggle', (event) => {
   const key = event.target.dataset.key;
-  if (key === 'applied') known.open[event.target.open ? 'add' : 'delete'](key);
+  if (key === 'applied' || key === 'votes') known.open[event.target.open ? 'add' : 'delete'](key);
   const round = key && ((known.target && known.target.rounds) || []).find((r) => `round-${r.id}` === key);
   if (!round) return;
   const live = !ENDS.includes(state(round.state).key);

@@ -92,6 +92,8 @@ function partiesSection(round, target) {
   const here = [...members.values()].filter((m) => standing(m) === 'COUNTED');
   const present = round.present || here.length;
   const suspended = here.filter((m) => gathers && round.gate && regionOf(target, m.party).suspendedBy);
+  // The table of regions then shows the same, and a region without a vote may well be running.
+  const byVotes = gathers && (target.regions || []).length > 0 && here.some((m) => m.absent);
   const want = needed(round);
   const applier = round.applier || {};
   const outcome = round.outcome || {};
@@ -109,7 +111,8 @@ function partiesSection(round, target) {
   for (const name of timedOut) absent.delete(name);
   for (const [name, m] of members) if (['LAPSED', 'LEFT'].includes(standing(m)) && (!over || absent.has(name))) absent.add(name);
   if (gathers) for (const name of elsewhere) if (!here.some((m) => m.party === name)) absent.add(name);
-  const word = over ? 'was missing' : !gathers ? 'no longer present' : absent.size > Math.max(0, want - present) ? 'possibly missing' : 'missing';  // more may come than are needed
+  const word = over ? 'was missing' : !gathers ? 'no longer present' : byVotes ? 'has not voted'
+    : absent.size > Math.max(0, want - present) ? 'possibly missing' : 'missing';  // more may come than are needed
   for (const name of absent) {
     const m = members.get(name);
     const visit = visits.get(name);
@@ -120,8 +123,8 @@ function partiesSection(round, target) {
     }
     tiles.push(party(name, over ? 'neutral' : urgent ? 'bad' : 'wait', [
       h('b', null, word),
-      m ? [GONE[standing(m)], m.host].filter(Boolean).join(' · ') : '',
-      visit ? `ran ${ago(visit.at)} with nothing pending${visit.lastStep ? ` (last migration ${visit.lastStep})` : ''}` : '',
+      m && !byVotes ? [GONE[standing(m)], m.host].filter(Boolean).join(' · ') : '',
+      visit ? `ran ${ago(visit.at)} with nothing to apply${visit.lastStep ? ` (last migration ${visit.lastStep})` : ''}` : '',
     ], {absent: true, action: !gathers || offered ? null : excuseButton(target, name)}));
   }
   const unnamed = !gathers ? 0 : Math.max(0, want - present - absent.size);
@@ -155,8 +158,11 @@ function partiesSection(round, target) {
     tiles.push(party(m.party, 'neutral', [h('b', null, ran ? 'ran it' : timedOut.includes(m.party) ? 'timed out' : words[standing(m)] || 'not counted'), m.host || '']));
   }
   const tookPart = [...members.values()].filter((m) => ['COUNTED', 'LAPSED', 'LEFT'].includes(standing(m)) && !absent.has(m.party)).length;
-  return h('section', null, h('h2', null, `Regions: ${Math.max(present - suspended.length, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`), h('ul', {class: 'line'}, tiles),
-    rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null);
+  const count = `${Math.max(present - suspended.length, over && round.electedAt ? tookPart : timedOut.length)} of ${want}`;
+  const lists = [h('ul', {class: 'line'}, tiles),
+    rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null];
+  if (!byVotes) return h('section', null, h('h2', null, `Regions: ${count}`), lists);
+  return h('section', null, h('details', {'data-key': 'votes', open: known.open.has('votes')}, h('summary', null, `Votes: ${count}`), lists));
 }
 
 function stepsSection(round) {

@@ -38,7 +38,7 @@ const EVENTS = {
   PARTY_LAPSED: 'stopped responding',
   PARTY_REVIVED: 'is back',
   PARTY_LEFT: 'left',
-  PARTY_VISITED: 'ran with nothing pending',
+  PARTY_VISITED: 'had nothing to apply in its stage',
   APPLIER_GRANTED: 'was chosen to apply',
   APPLIER_CLAIMED: 'locked out other appliers',
   APPLIER_DECLINED: 'declined to apply',
