@@ -53,9 +53,10 @@ class LastPass(StepsTest):
         project = self.filled(", PRIMARY KEY (id)", "UPDATE users SET id = -1 WHERE id = 2000")
         self.assertEqual(project.sql("SELECT verified FROM users WHERE id = -1"), [(True,)])
 
-    def test_more_keys_than_fit_in_memory_need_no_further_scan(self):
-        project = self.filled(", PRIMARY KEY (id)", VISIT(55_000), rows=55_000, unfilled=54_000)
-        self.assertLessEqual(self.scans(project), 3)  # building the key and this test's check count too
+    def test_more_keys_than_fit_in_memory_need_one_more_scan(self):
+        write = VISIT(2000) + "; UPDATE users SET id = -1 WHERE id = 55000"  # that key is not among the first 50,000
+        project = self.filled(", PRIMARY KEY (id)", write, rows=55_000, unfilled=54_000)
+        self.assertLessEqual(self.scans(project), 4)  # building the key and this test's check count too
 
 
 if __name__ == "__main__":

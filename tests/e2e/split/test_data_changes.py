@@ -138,6 +138,7 @@ class BothStages(DataChangeTest):
             (CENTS, "build on the first"),
             ("UPDATE users u SET total = (SELECT b.total + 1 FROM users b WHERE b.id = u.boss);\n", "build on the first"),
             ("UPDATE users SET state = gen_random_uuid();\n", "another result"),
+            ("UPDATE users SET state = gen_random_uuid(), total = 1;\n", "another result"),
             ("INSERT INTO logs SELECT id, price FROM users ON CONFLICT DO NOTHING;\n", "a second INSERT"),
             ("UPDATE users SET total = 3 WHERE total = 2;\nUPDATE users SET total = 2 WHERE total = 1;\n", "use the same data"),
             (RECOUNT + "DELETE FROM stories WHERE state = 'spam';\n", "use the same data"),

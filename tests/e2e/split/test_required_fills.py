@@ -79,6 +79,11 @@ class RequiredFills(StepsTest):
         self.finish(project)
         self.assertEqual(project.sql("SELECT size FROM boards ORDER BY id"), [(7,), (8,)])
 
+    def test_a_key_that_is_added_early_cannot_fail_an_insert_through_the_trigger(self):
+        project = self.deployed(ADD + JOIN + "CREATE UNIQUE INDEX boards_owner ON boards (owner);\n" + REQUIRE)
+        project.sql("INSERT INTO boards (id, team) VALUES (2, 2), (3, 2)")
+        self.assertEqual(project.sql(OWNERS), [([7, None, None],)])
+
     def test_a_lookup_that_fails_leaves_null(self):
         project = self.deployed(ADD + JOIN + REQUIRE)
         insert = "INSERT INTO public.boards (id, team) VALUES ({}, 2)".format

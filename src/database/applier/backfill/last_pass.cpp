@@ -90,6 +90,7 @@ db::Sql<void> LastPass::collect_keys() {
   const bool has_more = pending_.size() == kKeysMax && !found.back().empty();
   resume_after_ = has_more ? pending_.back() : migration::KeyValues{};
   if (is_scan && has_more) highest_ = found.back().front();  // so that steady inserts cannot prolong the pass
+  has_lost_row_ = has_lost_row_ || has_more;  // a row can get a key outside the range that is still to be read
   if (is_scan) ++scans_;
   phase_ = Phase::kByKey;
   return {};

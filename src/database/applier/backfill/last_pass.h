@@ -64,7 +64,7 @@ class LastPass {
   migration::KeyValues resume_after_;         // empty unless the scan has found more than kKeysMax
   migration::KeyValues highest_;              // then, the key at which it ends
   int scans_ = 0;
-  bool has_lost_row_ = false;  // since the scan, a row was deleted or got another key
+  bool has_lost_row_ = false;  // since the scan, a row may have got another key
 };
 
 }  // namespace syzygy::applier

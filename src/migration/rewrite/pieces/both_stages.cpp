@@ -6,6 +6,7 @@
 
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
+#include "migration/sql/builtins.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/own_conditions.h"
 #include "migration/sql/references.h"
@@ -90,14 +91,24 @@ bool reads_own_result(const Action& change, const UpdateText& update, const SqlR
          (reads_own_table && std::ranges::any_of(update.assignments, names_assigned));
 }
 
+bool generates_values(const std::string& function) {
+  const bool is_of_extension = function.starts_with("uuid_generate_") || function.starts_with("gen_");
+  return is_of_extension || (volatility_of(function) == Volatility::kVolatile && function != "clock_timestamp");
+}
+
 // As in token = gen_random_uuid(), without a condition that skips the finished rows.
 bool replaces_generated_values(const Context& context, const Action& change, const UpdateText& update) {
   const auto varies = [&](const UpdateText::Assignment& assignment) {
     return assignment.wrapper != "coalesce" &&
            analyze_conversion(context.schema, change.object, assignment.value, "text").varies;
   };
+  // Beside another assignment, updated_at = now() only records the change.
+  const auto generates = [](const UpdateText::Assignment& assignment) {
+    return assignment.wrapper != "coalesce" &&
+           std::ranges::any_of(references_of(Dialect::kPostgres, assignment.written).functions, generates_values);
+  };
   return update.null_columns.empty() && !update.condition_reads_assigned &&
-         std::ranges::all_of(update.assignments, varies);
+         (std::ranges::all_of(update.assignments, varies) || std::ranges::any_of(update.assignments, generates));
 }
 
 std::optional<RerunObstacle> obstacle_in_values(const Context& context, const Action& change) {

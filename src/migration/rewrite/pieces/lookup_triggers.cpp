@@ -10,6 +10,7 @@
 #include "migration/rewrite/pieces/required_fills.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/schema/unique_keys.h"
+#include "migration/sql/keywords.h"
 #include "migration/sql/row_lookup.h"
 
 namespace syzygy::migration::recipes {
@@ -59,13 +60,27 @@ bool has_competing_statement(const Context& context, const ObjectName& table, co
          });
 }
 
+bool gets_early_constraint(const Context& context, const ObjectName& table, const std::string& column) {
+  const auto constrains = [&](const Action& action) {
+    const bool is_check = action.is<op::AddConstraint>() && action.other.name.empty();
+    return (is_check || key_added_by(action)) && (same_object(action.object, table) || same_object(action.on, table));
+  };
+  for (std::size_t later = context.index + 1; later < context.migration.size(); ++later) {
+    const Statement& statement = context.statements[later];
+    if (context.options.stage_for(statement.place.line) != Stage::kPostDeploy &&
+        std::ranges::any_of(context.migration[later].actions, constrains) && has_any_name(statement.text, {&column, 1}))
+      return true;
+  }
+  return false;
+}
+
 bool needs_lookup_trigger(const Context& context, const ObjectName& table, const std::string& column) {
   const Added* added = context.added_column(table, column);
   const bool is_new = added != nullptr ? added->starts_null() : context.options.unreleased.is_null(table, column);
   // Only the next migration counts, because one in between could have to pass the trigger's removal.
   const auto next = context.options.later.first(context.options.later.empty() || !context.options.writes_steps ? 0 : 1);
   return is_new && becomes_required(context, table, column, next) && !has_check_or_key(context.schema, table, column) &&
-         !has_competing_statement(context, table, column);
+         !gets_early_constraint(context, table, column) && !has_competing_statement(context, table, column);
 }
 
 void add_lookup_trigger(const Context& context, const std::string& column, const std::string& query, Pieces& pieces) {
