@@ -20,12 +20,12 @@
 namespace syzygy::migration {
 namespace {
 
-// Formats SQL that may name the states.
+// Formats SQL that may name the states. A named argument must stay an rvalue, or fmt 12 writes past its array.
 template <class... Arguments>
-std::string with_states(std::string_view sql, const Arguments&... arguments) {
+std::string with_states(std::string_view sql, Arguments&&... arguments) {
   using namespace move_template;
-  return fmt::format(fmt::runtime(sql), arguments..., fmt::arg("CURRENT", kCurrent), fmt::arg("WRITTEN", kWritten),
-                     fmt::arg("OMITTED", kOmitted), fmt::arg("ECHOED", kEchoed),
+  return fmt::format(fmt::runtime(sql), std::forward<Arguments>(arguments)..., fmt::arg("CURRENT", kCurrent),
+                     fmt::arg("WRITTEN", kWritten), fmt::arg("OMITTED", kOmitted), fmt::arg("ECHOED", kEchoed),
                      fmt::arg("REVERSE_WANTED", kReverseWanted), fmt::arg("AGREEING", kAgreeing),
                      fmt::arg("REVERSED", kReversed), fmt::arg("REVERSED_ONCE", kReversedOnce),
                      fmt::arg("CONFLICTING", kConflicting));
@@ -169,8 +169,9 @@ class MoveBody {
 
  private:
   template <class... Arguments>
-  [[nodiscard]] std::string fill(std::string_view sql, const Arguments&... arguments) const {
-    return with_states(sql, arguments..., fmt::arg("state", state_), fmt::arg("old_state", old_state_));
+  [[nodiscard]] std::string fill(std::string_view sql, Arguments&&... arguments) const {
+    return with_states(sql, std::forward<Arguments>(arguments)..., fmt::arg("state", state_),
+                       fmt::arg("old_state", old_state_));
   }
 
   static std::string changed(const std::vector<std::string>& columns) { return rows_differ("NEW", "OLD", columns); }

@@ -1,6 +1,7 @@
 #include "migration/rewrite/sql/table_bridge.h"
 
 #include <fmt/format.h>
+#include <utility>
 
 #include "base/join.h"
 #include "base/sha256.h"
@@ -103,7 +104,7 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
   const std::string filling = "syzygy.filling_" + hash;
   const auto key = [&](std::string_view item) { return for_each_pair(move.key, item); };
   const auto values = [&](std::string_view item) { return for_each_pair(move.values, item); };
-  const auto fill = [&](std::string_view sql, const auto&... parts) {
+  const auto fill = [&](std::string_view sql, auto&&... parts) {
     return fmt::format(
         fmt::runtime(sql), fmt::arg("parent", names.parent), fmt::arg("child", names.child),
         fmt::arg("forward", names.forward), fmt::arg("back", names.back), fmt::arg("trigger", names.trigger),
@@ -125,7 +126,8 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
                  differs_sql(key("NEW.{1}") + ", " + values("NEW.{1}"), key("OLD.{1}") + ", " + values("OLD.{1}"))),
         fmt::arg("follow_key", key("{1} = NEW.{0}")), fmt::arg("adopt", values("{0} = coalesce(c.{1}, p.{0})")),
         fmt::arg("copy_forward", values("{1} = p.{0}")), fmt::arg("take_excluded", values("{1} = excluded.{1}")),
-        fmt::arg("copy_back", values("{0} = c.{1}")), fmt::arg("clear", values("{0} = NULL")), parts...);
+        fmt::arg("copy_back", values("{0} = c.{1}")), fmt::arg("clear", values("{0} = NULL")),
+        std::forward<decltype(parts)>(parts)...);
   };
   // With NOT EXISTS, each batch could hash the whole child. The subquery that sets the signal is evaluated once for
   // each batch.
