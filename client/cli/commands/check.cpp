@@ -1,4 +1,5 @@
 // syzygy check: prints whether a branch can ship in one release, and the lint findings of its migrations.
+#include <algorithm>
 #include <cstdio>
 #include <utility>
 
@@ -22,6 +23,7 @@ Attempt<void> add_schema_check(const Context& context, const workflow::CheckOpti
 
 Exit print_report(const Context& context, workflow::CheckReport report) {
   const int code = exit_code(report);
+  advise_init(context, report.problems);
   const std::string text = render_check(std::move(report), context.settings.output, terminal_columns(STDOUT_FILENO));
   if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
     return exit_with(kExitUsage, "cannot write to standard output; check the pipe or the free disk space");
@@ -30,6 +32,18 @@ Exit print_report(const Context& context, workflow::CheckReport report) {
 }
 
 }  // namespace
+
+void advise_init(const Context& context, std::span<const workflow::CheckProblem> problems) {
+  const auto offers_split = [](const workflow::CheckProblem& problem) {
+    return std::ranges::count(problem.diagnostic.fixes, migration::Fix::Kind::kSplit, &migration::Fix::kind) > 0;
+  };
+  const Settings& settings = context.settings;
+  const bool is_configured = settings.has_configuration || !settings.format.empty();  // as the Django client calls it
+  if (is_configured || settings.output != "text" || std::ranges::none_of(problems, offers_split)) return;
+  context.reporter.info(
+      "note: without a syzygy.toml, split replaces the migration. To keep it and get steps beside it, first run:\n"
+      "      syzygy init");
+}
 
 Exit finish_check(const Context& context, const workflow::CheckOptions& options, workflow::CheckReport report) {
   SYZYGY_TRY(add_schema_check(context, options, report));

@@ -157,10 +157,12 @@ Exit split_only(const Context& context, const SplitArgs& args) {
   Dialogue dialogue(context, args);
   while (true) {
     const auto split = SYZYGY_TRY(split_files(context, args, dialogue.answers()));
+    advise_init(context, split.refusals);
     const bool is_answered = SYZYGY_TRY(dialogue.answer_one(split.refusals));
     if (is_answered) continue;
     for (const workflow::CheckProblem& refusal : split.refusals)
-      context.reporter.info(describe(refusal.diagnostic, {.columns = terminal_columns(STDERR_FILENO)}));
+      context.reporter.info(
+          describe(refusal.diagnostic, {.columns = terminal_columns(STDERR_FILENO), .wraps_answers = true}));
     return std::max<int>(split.refusals.empty() ? kExitOk : kExitPlan,
                          conclude(context, deliver(context, args, split)));
   }

@@ -16,6 +16,7 @@ struct Settings : workflow::Config {
   std::string subcommand;       // "set" of "target set"
   std::string output = "text";  // or "json"
   std::string result_file;
+  bool has_configuration = false;  // --config is given, or syzygy.toml exists
 };
 
 // Parses "30s", "500ms", "2h", "1h30m" or "45" (seconds). nullopt if invalid or longer than 30 days.

@@ -82,6 +82,13 @@ std::string command_before(const migration::Diagnostic& refusal, const std::stri
   return command;
 }
 
+void explain_line_number(migration::Diagnostic& refusal) {
+  const std::string line = std::to_string(refusal.place.value_or(migration::Place{}).line);
+  const auto names_line = [&](const migration::Fix& fix) { return fix.code.contains("--stage " + line + "="); };
+  if (std::ranges::any_of(refusal.fixes, names_line))
+    refusal.notes.push_back(fmt::format("\"{0}=\" limits the answer to line {0}.", line));
+}
+
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
 class Splits {
  public:
@@ -175,6 +182,7 @@ class Splits {
       if (!proposed_reverses.empty()) report_notes(draft);  // one of them may be the answer
       for (migration::Diagnostic& refusal : draft.verdict.refusals) {
         refusal.split_command = command_before(refusal, migration->up.path, given);
+        explain_line_number(refusal);
         name_source(refusal, migrations);
         result_.refusals.push_back({draft.reason, std::move(refusal)});
       }

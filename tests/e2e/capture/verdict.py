@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
+from ..support.diagnostics import unwrapped
 from ..support.site import Ended
 
 
@@ -29,7 +30,7 @@ class Problem(NamedTuple):
 
 def problems(run: Ended) -> list[Problem]:
     found = []
-    for file, line, message, body in re.findall(r"(?m)^(\S+?)(?::(\d+):\d+)?: error: (.*)((?:\n  .*)*)", run.out):
+    for file, line, message, body in re.findall(r"(?m)^(\S+?)(?::(\d+):\d+)?: error: (.*)((?:\n  .*)*)", unwrapped(run.out)):
         rule = re.search(r"\[([\w-]+)\]$", message)
         fixes = re.findall(r"(?m)^  (?:fix|or): (.*)", body)
         question = re.search(r"(?m)^  (?!fix: |or: | *\d+ \| )(.*\?)$", body)

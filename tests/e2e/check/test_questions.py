@@ -7,6 +7,7 @@ import unittest
 from tests.corpus.lengths import WORDS_MAX, words_in
 from tests.questions.examples import HERE, examples
 
+from ..support.diagnostics import unwrapped
 from ..support.manual import ROOT
 
 GOLDEN = HERE / "questions.txt"
@@ -41,11 +42,15 @@ class Questions(unittest.TestCase):
     def test_every_question_in_the_sources_has_an_example(self):
         patterns = set(questions_in_sources())
         self.assertGreater(len(patterns), 50)
-        self.assertEqual([pattern for pattern in patterns if not re.search(pattern, self.text)], [])
+        self.assertEqual([pattern for pattern in patterns if not re.search(pattern, unwrapped(self.text))], [])
 
     def test_each_answer_begins_with_its_condition_and_names_its_subject(self):
         answers = [fix for one in self.printed.values() if one.question for fix in one.fixes]
         self.assertEqual([fix for fix in answers if not re.match(r"(if|to) ", fix) or re.search(r"\b(it|if so|if not)\b", fix)], [])
+
+    def test_prose_is_wrapped_and_code_has_its_own_line(self):
+        prose = re.findall(r"(?m)^(?:  (?:fix|or): (?:if|to) |    \S).*", self.text)
+        self.assertEqual([line for line in prose if len(line) > 120 or re.search(r": (syzygy |-- syzygy:|ALTER )", line)], [])
 
     def test_no_question_exceeds_the_ceiling(self):
         self.assertEqual([one.text for one in self.printed.values() if words_in(one) > WORDS_MAX], [])

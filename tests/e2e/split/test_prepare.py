@@ -112,7 +112,7 @@ class WholeBranch(Branch):
     def test_outside_a_terminal_the_printed_commands_answer(self):
         self.write("0002_both.sql", REQUIRED + CONVERT)
         said = self.syzygy("split", code=65).stdout
-        self.assertIn(": syzygy split m/0002_both.sql --default size=EXPRESSION\n", said)
+        self.assertIn(":\n      syzygy split m/0002_both.sql --default size=EXPRESSION\n", said)
         self.assertIn("2 problems", said)
         said = self.syzygy("split", "m/0002_both.sql", "--default", "size=1", code=65).stderr
         self.assertIn("syzygy split m/0002_both.sql --default size=1 --stage post_deploy\n", said)
@@ -211,7 +211,7 @@ class Terminal(Branch):
             ("SQL expression: ", "length('a b')"),
             ("Enter to skip): ", "1"),
         )
-        self.assertIn("  1) if new code works with the old type, convert after the deployment: --stage post_deploy", shown)
+        self.assertIn("  1) if new code works with the old type, convert after the deployment:\r\n      --stage post_deploy", shown)
         self.assertIn("-- syzygy:ignore dropped-data because nobody has one\r\nALTER TABLE users DROP fax;", self.read("0002_all.sql"))
         self.assertIn("DEFAULT length('a b')", self.read("0002_all.steps"))
         self.syzygy("check")
@@ -224,6 +224,19 @@ class Terminal(Branch):
         self.write("0002_convert.sql", CONVERT)
         self.converse(("Enter to skip): ", ""), code=65)
         self.assertEqual(list(self.root.glob("m/*.steps")), [])
+
+
+class WithoutConfiguration(Branch):
+    def test_init_is_advised_before_a_command_that_replaces_the_migration(self):
+        (self.root / "syzygy.toml").unlink()
+        change = "ALTER TABLE users ADD plan text NOT NULL;\n"
+        self.write("0002_change.sql", change)
+        self.assertIn("syzygy init\n", self.syzygy("check", "m", code=65).stderr)
+        self.assertRegex(self.syzygy("split", "m/0002_change.sql", code=65).stderr, "(?s)syzygy init\n.*syzygy split m/")
+        self.syzygy("init", "--dir", "m")
+        self.assertNotIn("syzygy init", self.syzygy("split", "m/0002_change.sql", code=65).stderr)
+        self.syzygy("split", "m/0002_change.sql", "--default", "plan=''")
+        self.assertEqual(self.read("0002_change.sql"), change)
 
 
 class Prisma(Branch):

@@ -31,6 +31,12 @@ class Diagnostic:
     notes: tuple[str, ...]
 
 
+def unwrapped(output: str) -> str:
+    """Puts each question on one line, and each answer too, unless its code has several."""
+    prose = re.sub(r"\n {4}(?=[^\s|])", " ", output)
+    return re.sub(r"(?m)^(  (?:fix|or): .*:)\n {6}(.*)$(?!\n {6})", r"\1 \2", prose)
+
+
 def diagnostics_in(output: str) -> list[Diagnostic]:
     """Any other message becomes a diagnostic without a file or fixes."""
     return [_read(block) for block in _BLOCK.findall(output)]
@@ -39,7 +45,7 @@ def diagnostics_in(output: str) -> list[Diagnostic]:
 def _read(text: str) -> Diagnostic:
     heading = _HEADING.fullmatch(text.partition("\n")[0])
     assert heading, text
-    parts = [part.strip() for part in _PART.findall(text)]
+    parts = [part.strip() for part in _PART.findall(unwrapped(text))]
     quoted = _QUOTED.match(parts.pop(0)) if parts and _QUOTED.match(parts[0]) else None
     fixes = tuple(_FIX.sub("", part, count=1) for part in parts if _FIX.match(part))
     question = parts.pop(0) if fixes and not _FIX.match(parts[0]) else ""

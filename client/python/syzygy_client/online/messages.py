@@ -7,6 +7,7 @@ from typing import List, Sequence
 
 _FILE = r"(?:\./)?\d{4}_\w+\.sql"
 _PLACE = rf"{_FILE}(?::\d+)*"
+_ANSWER = re.compile(r"(?m)^(  (?:fix|or): ).*(?:\n {4}.*)*")
 _EXCERPT_WIDTH = 100
 # Django cascades in Python, so on_delete=CASCADE does not give split the foreign key that it asks for.
 _MOVE_OVER_RELEASES = (
@@ -19,10 +20,15 @@ def reworded(text: str, sql: str, command: Sequence[str] = ()) -> str:
     """`sql` is the text of the file that was split. `command` is the ``syzygysplit`` command, with the user's answers so far."""
     text = re.sub(r"(?m)^ +\d* \| .*\n?", "", text.strip())
     text = re.sub(rf"syzygy split {_FILE}(.*)", lambda fix: shlex.join([*command, *_new_flags(shlex.split(fix[1]))]), text)
-    text = re.sub(r"(?m)^(  (?:fix|or): .*: )-- syzygy:stage (\w+)$", r'\1stage = "\2"', text)
-    text = re.sub(r"(?m)^(  (?:fix|or): ).*for split to keep both current.*: ON DELETE CASCADE$", rf"\1{_MOVE_OVER_RELEASES}", text)
+    text = _ANSWER.sub(_for_django, text)
     text = re.sub(rf"(?m)({_FILE}:(\d+)\S* )(.*)", lambda one: one[1] + _with_statements(one[3], int(one[2]), sql), text)
     return re.sub(rf"(?m)^syzygy: | \({_PLACE}\)|{_PLACE}:? (?:error: )?", "", text).strip()
+
+
+def _for_django(answer: "re.Match[str]") -> str:
+    if re.search(r"for split to keep both current.*: ON DELETE CASCADE$", " ".join(answer[0].split())):
+        return answer[1] + _MOVE_OVER_RELEASES
+    return re.sub(r"(:\s+)-- syzygy:stage (\w+)$", r'\1stage = "\2"', answer[0])
 
 
 def _with_statements(problem: str, line: int, sql: str) -> str:

@@ -13,6 +13,7 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kQuotedBytesMax = 72;  // of a statement without an underline
+constexpr std::size_t kColumnsOfLog = 120;
 constexpr std::array<std::string_view, 7> kFixKindNames = {"split",   "command", "edit",  "model",
                                                            "setting", "marker",  "ignore"};
 
@@ -51,18 +52,33 @@ std::string quoted_statement(const Diagnostic& one) {
   return "\n  " + number + " | " + text;
 }
 
-// It is never wrapped, so that its command or SQL can be copied.
-std::string text_of_fix(const Diagnostic& one, const Fix& fix) {
-  const std::string code = one.code_of(fix);
-  const bool is_block = code.contains('\n');
-  const char* separator = fix.words.empty() || code.empty() ? "" : ":";
-  std::string text = (fix.words.empty() ? "" : " " + fix.words) + separator +
-                     (is_block       ? "\n"
-                      : code.empty() ? ""
-                                     : " ");
+std::string indented_as_code(const std::string& text) {
   std::string indented;
-  for (const char c : sanitize_text(text + code)) indented += c == '\n' ? "\n      " : std::string(1, c);
+  for (const char c : sanitize_text(text)) indented += c == '\n' ? "\n      " : std::string(1, c);
   return indented;
+}
+
+// A finding's safe form is one string, as in lint's JSON: "replace both with: ALTER TABLE ...;".
+Fix with_sql_apart(Fix fix) {
+  if (!fix.code.empty() || fix.kind == Fix::Kind::kSplit) return fix;
+  std::size_t colon = std::string::npos;
+  for (const char* start : {": ALTER ", ": CREATE ", ": DROP ", ": UPDATE "})
+    colon = std::min(colon, fix.words.find(start));
+  if (colon == std::string::npos) return fix;
+  const std::string rest = fix.words.substr(colon + 2);
+  const std::size_t end = rest.contains(';') ? rest.rfind(';') + 1 : rest.size();  // "(in schema.prisma)" may follow
+  return {fix.kind, fix.words.substr(0, colon) + rest.substr(end), rest.substr(0, end)};
+}
+
+// The command or SQL gets its own lines, and is never wrapped, so that it can be copied.
+std::string text_of_fix(const Diagnostic& diagnostic, const Fix& fix, const std::string& label, std::size_t columns) {
+  const std::string code = diagnostic.code_of(fix);
+  if (fix.words.empty()) return label + indented_as_code((code.contains('\n') ? "\n" : " ") + code);
+  // Other words may contain a command or SQL.
+  const bool is_answer = !diagnostic.question.empty() || fix.words.starts_with("if ");
+  const bool is_prose = !fix.words.contains('\n') && (is_answer || !code.empty());
+  const std::string words = label + " " + indented_as_code(fix.words) + (code.empty() ? "" : ":");
+  return wrapped_prose(words, is_prose ? columns : 0) + (code.empty() ? "" : indented_as_code("\n" + code));
 }
 
 // `error` was not made by error_with().
@@ -105,10 +121,11 @@ std::string Diagnostic::code_of(const Fix& fix) const {
 std::string describe(const Diagnostic& diagnostic, const DiagnosticStyle& style) {
   const std::size_t columns = diagnostic.fixes.empty() ? 0 : style.columns;  // its problem may then name a command
   std::string text = wrapped_prose(heading_of(diagnostic, style.severity), columns) + quoted_statement(diagnostic);
-  if (!diagnostic.question.empty()) text += "\n" + wrapped_prose("  " + sanitize_line(diagnostic.question), columns);
+  const std::size_t width = columns == 0 && style.wraps_answers ? kColumnsOfLog : columns;
+  if (!diagnostic.question.empty()) text += "\n" + wrapped_prose("  " + sanitize_line(diagnostic.question), width);
   for (std::size_t i = 0; i < diagnostic.fixes.size(); ++i) {
     const std::string label = style.numbered ? std::to_string(i + 1) + ")" : i == 0 ? "fix:" : "or:";
-    text += "\n  " + label + text_of_fix(diagnostic, diagnostic.fixes[i]);
+    text += "\n" + text_of_fix(diagnostic, with_sql_apart(diagnostic.fixes[i]), "  " + label, width);
   }
   for (const std::string& note : diagnostic.notes) text += "\n  " + sanitize_line(note);
   return text;

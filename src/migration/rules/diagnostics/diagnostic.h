@@ -63,8 +63,9 @@ struct Diagnostic {
 
 struct DiagnosticStyle {
   std::string_view severity = "error";  // empty if the caller prints it
-  std::size_t columns = 0;              // wrap the problem and the question; 0: do not
+  std::size_t columns = 0;              // of the terminal, to wrap all prose; 0: there is none
   bool numbered = false;                // the fixes
+  bool wraps_answers = false;  // and the question, also without a terminal; the problem stays one searchable line
 };
 
 // Without a final line break. Control characters are removed.

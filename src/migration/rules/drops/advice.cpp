@@ -49,13 +49,14 @@ class Wording {
 
   void write(DropQuestion& question) const {
     question.answer = &kDroppedData;
-    if (doubt_.kind != Doubt::Kind::kUnknownObject) question.question = question_about(kDroppedData.ruling, removed());
+    if (doubt_.kind != Doubt::Kind::kUnknownObject)
+      question.question = question_about(kDroppedData.ruling, removed_name());
     switch (doubt_.kind) {
       case Doubt::Kind::kCopied:
         return write_copy(question);
       case Doubt::Kind::kPartlyCopied:
         question.problem = act() + ", but " + there() + " copies it to " + other() + " only in some rows";
-        question.question = "May the values of " + removed() + " be lost in the rows that are not copied?";
+        question.question = "May the values of " + removed_name() + " be lost in the rows that are not copied?";
         question.instead = edit_fix("copy every row: remove each LIMIT, and each condition on other columns");
         question.is_specific = true;
         return;
@@ -100,6 +101,8 @@ class Wording {
   [[nodiscard]] const Holder& holder(HolderId id) const { return trace_.holders[id]; }
   [[nodiscard]] std::string removed() const { return trace_.described(drop_.holder); }
   [[nodiscard]] std::string other() const { return trace_.described(doubt_.other); }
+  [[nodiscard]] std::string removed_name() const { return trace_.named(drop_.holder); }
+  [[nodiscard]] std::string other_name() const { return trace_.named(doubt_.other); }
   [[nodiscard]] std::string act() const {
     const char* verb = drop_.kind == Removal::Kind::kDelete      ? "deletes rows of "
                        : drop_.kind == Removal::Kind::kOverwrite ? "overwrites "
@@ -118,7 +121,7 @@ class Wording {
   }
 
   void write_spoiled_copy(DropQuestion& question) const {
-    question.question = "May the values that this statement removes from " + removed() + " be lost?";
+    question.question = "May the values that this statement removes from " + removed_name() + " be lost?";
     question.is_specific = true;
     if (doubt_.kind == Doubt::Kind::kRemovedFirst) {
       question.problem = act() + " before the deployment, but " + there() + " copies it to " + other() +
@@ -147,7 +150,8 @@ class Wording {
     for (const HolderId id : doubt_.left) names.push_back(holder(id).column);
     const std::string columns = (names.size() > 1 ? "columns " : "column ") + listed(std::move(names));
     question.problem = act() + ". Triggers keep a copy of its other columns current, but nothing copies " + columns;
-    question.question = question_about(kDroppedData.ruling, columns + " of " + removed());
+    question.question = question_about(kDroppedData.ruling,
+                                       doubt_.left.size() == 1 ? trace_.named(doubt_.left.front()) : "these columns");
     question.instead = edit_fix("add " + columns + " to the copy, and to the triggers in both directions");
     question.is_specific = true;
   }
@@ -158,8 +162,8 @@ class Wording {
     question.problem = act() + ". " + there() +
                        (is_guess ? " may have copied it within the table" : " copied it to " + other()) +
                        " before an earlier deployment, and missed what old code wrote afterwards";
-    question.question = "Does " + (is_guess ? "any such copy" : other()) +
-                        " now have every value that was written to " + removed() + "?";
+    question.question = "Does " + (is_guess ? "any such copy" : other_name()) +
+                        " now have every value that was written to " + removed_name() + "?";
     question.instead = edit_fix(
         "find the rows in which the copy differs from its source, store whichever value was written last in the "
         "copy, and " +
@@ -171,7 +175,8 @@ class Wording {
     question.problem = act() + ". " + there() + " copied it to " + other() +
                        ", but the triggers that kept that copy current ended with an earlier release. What code has "
                        "written only to the source since then is lost";
-    question.question = "Since that release, has all code written " + other() + " whenever it wrote " + removed() + "?";
+    question.question =
+        "Since that release, has all code written " + other_name() + " whenever it wrote " + removed_name() + "?";
     question.instead = edit_fix("first deploy code that writes both places, then correct the outdated copies, and " +
                                 in_later_release());
   }
@@ -239,12 +244,17 @@ class Wording {
   }
 
   // What a move still lacks, although its triggers copy in both directions.
-  [[nodiscard]] std::string way_to_complete() const {
-    if (drop_.kind != Removal::Kind::kDrop) return in_later_release();
+  [[nodiscard]] Fix way_to_complete() const {
+    if (drop_.kind != Removal::Kind::kDrop) return edit_fix(in_later_release());
     std::string words = "once the triggers exist, copy every row with ";
     words += needs_row_locks() ? "SELECT ... FOR SHARE" : "an UPDATE of the copy";
     words += ", without a LIMIT or a condition on other columns";
-    return holder(drop_.holder).table == drop_.holder ? words + ", and let the triggers copy each DELETE" : words;
+    const Holder& source = holder(drop_.holder);
+    const Holder& copy = holder(doubt_.other);
+    if (source.table == drop_.holder) return edit_fix(words + ", and let the triggers copy each DELETE");
+    if (copy.table != source.table || copy.column.empty()) return edit_fix(words);
+    return edit_fix(words + "; EXPRESSION is what the trigger computes from " + source.column,
+                    "UPDATE " + sql_name(holder(copy.table).name) + " SET " + sql_name(copy.column) + " = EXPRESSION;");
   }
 
   void write_copy(DropQuestion& question) const {
@@ -254,8 +264,8 @@ class Wording {
     const char* gap = is_two_way ? "The triggers may miss some rows" : "No triggers keep both current";
     question.problem = act() + ", which " + there() + " reads to write " + other() + ". " + gap +
                        ", so a write during the rollout can be lost";
-    question.question = "May writes to " + removed() + " or its copy be lost during the rollout?";
-    question.instead = edit_fix(is_two_way ? way_to_complete() : needs_row_locks() ? kCopyLockedRows : kCopyBothWays);
+    question.question = "May writes to " + removed_name() + " or its copy be lost during the rollout?";
+    question.instead = is_two_way ? way_to_complete() : edit_fix(needs_row_locks() ? kCopyLockedRows : kCopyBothWays);
     question.archive = way_to_archive();
     const Flow& copy = *doubt_.copies.front().flow;
     if (copy.writer && copy.writer->way_to_move && trace_.runs[copy.site.run].migration == question.migration &&
@@ -308,7 +318,7 @@ class Wording {
     question.problem = act() + ", from which a trigger computes " + other() +
                        ". Nothing copies back, so old code reads outdated values, and old code's write of such an "
                        "outdated value is lost";
-    question.question = question_about(kOneWayCopy.ruling, removed());
+    question.question = question_about(kOneWayCopy.ruling, removed_name());
     const Migration& fill = migrations_[trace_.runs[doubt_.site.run].migration];
     const std::string flag = "--reverse " + for_shell(column_to_reverse() + " = EXPRESSION");
     question.instead = split_fix(kCopyBack, flag);

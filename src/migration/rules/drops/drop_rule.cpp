@@ -160,7 +160,7 @@ class Questions {
     DropQuestion question = question_at(form.site, dropping, drop, doubt);
     question.answer = form.rule;
     question.problem = form.message + form.consequence + dropping.remark;
-    question.question = question_about(form.rule->ruling, trace_.described(drop.holder));
+    question.question = question_about(form.rule->ruling, trace_.named(drop.holder));
     question.has_form = true;
     question.is_certain = form.is_certain;
     if (form.copy == nullptr) {

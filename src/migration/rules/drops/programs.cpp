@@ -101,13 +101,13 @@ void ask_about_program(const Trace& trace, const Removal& drop, const Site& step
   question.problem = "drops " + source + ", which tool step " + trace.runs[step.run].script->path;
   if (trace.in_release(step)) {
     question.problem += " may copy. Nothing keeps such a copy current during the rollout";
-    question.question = "May writes to " + source + " or its copy be lost during the rollout?";
+    question.question = "May writes to " + trace.named(drop.holder) + " or its copy be lost during the rollout?";
     question.instead = edit_fix(std::string(kReplaceProgramWithSql) + "; or, " + way_to_run_program_late().words);
     question.is_specific = true;
     return;
   }
   question.problem += " may have copied before an earlier deployment. Such a copy lacks old code's later writes";
-  question.question = "Does any such copy now have every value that was written to " + source + "?";
+  question.question = "Does any such copy now have every value that was written to " + trace.named(drop.holder) + "?";
   question.instead = edit_fix(
       "first find the rows in which the copy differs from its source, and store whichever value was written last; a "
       "fill of empty values repairs only inserts, and a second run of the program overwrites new code's writes");

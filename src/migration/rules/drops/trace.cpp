@@ -19,4 +19,9 @@ std::string Trace::described(HolderId id) const {
   return holders[id].table == id ? table : "column " + holders[id].column + " of " + table;
 }
 
+std::string Trace::named(HolderId id) const {
+  const Holder& holder = holders[id];
+  return holder.table == id ? described(id) : holders[holder.table].name.name + "." + holder.column;
+}
+
 }  // namespace syzygy::migration::drop_rule

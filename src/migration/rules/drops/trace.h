@@ -175,6 +175,7 @@ struct Trace {
   [[nodiscard]] bool is_new(HolderId id) const;  // the release adds it, or its table
   [[nodiscard]] bool reads(const Reading& reading, HolderId id) const;
   [[nodiscard]] std::string described(HolderId id) const;  // "column fax of table users"
+  [[nodiscard]] std::string named(HolderId id) const;      // "users.fax" or "table users", for a question
 };
 
 }  // namespace syzygy::migration::drop_rule

@@ -22,11 +22,9 @@ const Rule kLateUpdate{
     .severity = Severity::kNote,
     .consequence = Consequence::kLosesData,
     .ruling = {.question = "Is this UPDATE also right for the rows of {object} that new code has inserted or changed?",
-               .instead =
-                   "add a WHERE that matches only old code's rows, or run the UPDATE before the deployment, "
-                   "which misses old code's later writes; to change what the values mean, fill a new column instead",
+               .instead = "add a WHERE that matches only old code's rows",
                .only_check_stops = true,
-               .if_no = "to keep new code's values",
+               .if_no = "if a condition can tell old code's rows from new code's",
                .if_yes = "if the UPDATE may overwrite new code's values, update every row after the deployment"},
     .also_ignored_as = {&kOverwrittenWrites, &kCopyLosesWrites},
     .when = When::kAfterDeployment,

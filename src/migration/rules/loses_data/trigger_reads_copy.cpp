@@ -74,8 +74,8 @@ const Rule kTriggerReadsCopy{
     .ruling =
         {.question =
              "May this trigger read NULL or an outdated value from the new column whenever old code writes a row?",
-         .instead = "let the trigger read the column that old code writes, until the next release; if RENAME COLUMN "
-                    "gives the new name, move this statement below that rename instead",
+         .instead = "compute the value from the old column until the next release. For example, after SET b = trim(a), "
+                    "write trim(NEW.a) instead of NEW.b",
          .only_before_deployment = true,
          .only_check_stops = true,
          .if_no = "if the trigger's result must also be right for old code's writes",

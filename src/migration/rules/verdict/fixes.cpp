@@ -45,6 +45,18 @@ std::optional<Fix> safe_fix(const Objection& objection, const Migration& migrati
   return objection.alternative;
 }
 
+// The ways to avoid the harm besides the rule's own, each with its condition.
+std::vector<Fix> further_safe_fixes(const Objection& objection) {
+  if (objection.rule == kLateUpdate.id) {
+    return {edit_fix("if the UPDATE changes what the values mean, add a new column, and fill that column instead"),
+            edit_fix("if old code accepts the new values, and its later writes may stay unchanged, move the UPDATE to "
+                     "a pre_deploy migration")};
+  }
+  if (objection.rule == kTriggerReadsCopy.id)
+    return {edit_fix("if the column comes from RENAME COLUMN, move this statement just below that rename")};
+  return {};
+}
+
 std::optional<Fix> project_setting(const Objection& objection) {
   const AnsweringSetting setting = find_rule(objection.rule)->ruling.setting;
   if (setting == AnsweringSetting::kNewConstraint)
@@ -138,6 +150,7 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   const Fix safe = safe_fix(objection, migration, options).value_or(explain_fix(objection));
   const Ruling& ruling = find_rule(objection.rule)->ruling;
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
+  for (Fix& fix : further_safe_fixes(objection)) fixes.push_back(std::move(fix));
   if (objection.archive) fixes.push_back(*objection.archive);
   if (objection.rule == kMissedWrites.id) {
     fixes.push_back(way_to_run_program_late());
