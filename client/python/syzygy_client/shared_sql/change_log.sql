@@ -134,10 +134,13 @@ loop
   exit when to_regclass('syzygy_dropped.' || log) is null;  -- a dump brings the names of another server
   number := number + 1;
 end loop;
-execute format('create %s table syzygy_dropped.%I (n bigint generated always as identity primary key, xact bigint not null default txid_current(), '
+execute format('create %s table syzygy_dropped.%I (n bigserial primary key, xact bigint not null default txid_current(), '
   'kept bigint, bytes bigint, entries text not null) using heap with (autovacuum_enabled = off, toast_tuple_target = 8160)',
   case when is_published then 'unlogged' end, log);
 log_table := 'syzygy_dropped.' || log;
+-- nextval() would change what lastval() returns to the step. The writers of a log take turns.
+execute format('alter table %s alter n set default setval(%2$L, coalesce(pg_sequence_last_value(%2$L), 0) + 1)',
+  log_table, pg_get_serial_sequence(log_table::text, 'n'));
 for statement in
   select distinct format('revoke all on %s from %s', oid::regclass, {grantee}) from pg_class, aclexplode(relacl)
   where oid in (log_table, pg_get_serial_sequence(log_table::text, 'n')::regclass) and grantee <> relowner
@@ -158,9 +161,9 @@ for statement in
     ('text(value anyelement) returns text stable strict language plpgsql set DateStyle = ISO, YMD set TimeZone = ''UTC'' '
      'set IntervalStyle = postgres set extra_float_digits = 3 set lc_monetary = ''C'' set bytea_output = hex', 'begin return concat(value); end'),
     ('store() returns void language plpgsql set enable_seqscan = off', format($store${store entries}$store$, log, (request ->> 'limit')::numeric)),
-    ('generate(log text, relation oid, applier name, known int, fresh int[], out layout_entry text, out collect text) language plpgsql',
+    ('generate(log text, relation oid, applier name, known int, fresh int[], out layout_entry text, out collect text[]) language plpgsql',
      $generate${generate trigger function}$generate$),
-    ('watch() returns boolean language plpgsql security definer set enable_seqscan = on set plan_cache_mode = force_generic_plan',
+    ('watch() returns boolean language plpgsql security definer set enable_seqscan = off set plan_cache_mode = force_generic_plan',
      format($admit$begin {admit applier} %2$s; return true; end$admit$, session_user, $watch${watch changes}$watch$))) functions (head, body)
 loop
   execute statement;

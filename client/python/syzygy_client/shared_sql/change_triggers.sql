@@ -3,10 +3,11 @@
 -- A trigger names no column, so it obstructs no DDL. Other sessions evaluate only its WHEN, so one that is left behind cannot fail their writes.
 
 --- table layout
--- The columns of `relation` by number, and its key.
+-- The columns of `relation` by number, and its key. "types" changes when a type is replaced under its name, as for removing a value of an enum.
 select jsonb_build_object('schema', nspname, 'table', relname,
   'columns', (select coalesce(jsonb_object_agg(attnum, array[attname::text, format_type(atttypid, atttypmod)]), '{}')
               from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped and attgenerated = ''),
+  'types', array(select atttypid from pg_attribute where attrelid = c.oid and attnum > 0 and attgenerated = '' and atttypid >= 16384 order by attnum),
   'key', (select indkey[0:indnkeyatts - 1] from pg_index
           where indrelid = c.oid and indisunique and indisvalid and indimmediate and not indisexclusion and indpred is null and indexprs is null
             and not exists (select from pg_attribute where attrelid = c.oid and attnum = any (indkey[0:indnkeyatts - 1])
@@ -46,31 +47,43 @@ cross join lateral (values (case when in_key then 'key' else 'others' end, cell)
   ('changed', format('case when %s then %s end', is_lost, case when in_key then ''' ''' else 'pg_catalog.concat(' || cell || ')' end))) lists (list, code)
 where a.attrelid = relation and layout -> 'columns' ? attnum::text
 
+--- entry expressions
+-- Formats for a row's entry by operation, given the start of the entry, the table, and the lists "key", "changed" and "others". NULL adds nothing.
+values ('U', $u$pg_catalog.concat(%1$s, %3$s) || nullif(pg_catalog.concat(%4$s, ']'), ']')$u$),
+  ('D', $d$pg_catalog.concat(%1$s, %3$s, case pg_catalog.set_config('syzygy.deleted_%2$s', 'on', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$d$),
+  ('I', $i$pg_catalog.concat(%1$s, %3$s, case pg_catalog.current_setting('syzygy.deleted_%2$s', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$i$)
+
 --- collect entry
--- A format for the expression that adds a row's entry to syzygy.entries, given the table, the lists "key", "changed" and "others", the
--- operation and the partition. It is true when a chunk is complete; three fit on a page.
-pg_catalog.octet_length(pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || coalesce(
-  pg_catalog.concat(',' || pg_catalog.chr(10) || '["', %5$s::"char", '",%1$s,', case %6$s when '%1$s' then '0' else %6$s::text end, ',',
-    pg_catalog.pg_trigger_depth(), %2$s)
-  || case when %5$s = 'UPDATE' then nullif(pg_catalog.concat(%3$s), '')
-    when case %5$s when 'DELETE' then pg_catalog.set_config('syzygy.deleted_%1$s', 'on', true)
-      else pg_catalog.current_setting('syzygy.deleted_%1$s', true) end = 'on' then pg_catalog.concat(%4$s)
-    else '' end || ']', ''), true)) > 2500
+-- A format for the expression that adds an entry to syzygy.entries. It is true when a chunk is complete; three fit on a page.
+pg_catalog.octet_length(pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || coalesce(%s, ''), true)) > 2500
+
+--- collecting expressions
+-- "collect entry" for each operation, in the order D, I, U. `part` is the expression for the row's partition.
+select array_agg(format($collect${collect entry}$collect$, format(entry,
+    format('%L, %s pg_catalog.pg_trigger_depth()', format(',%s["%s",%s,%s', chr(10), op, relation, case relkind when 'r' then '0,' end),
+      case relkind when 'p' then part || ', '','',' end),
+    relation, coalesce(lists ->> 'key', 'null'), coalesce(lists ->> 'changed', 'null'), coalesce(lists ->> 'others', 'null'))) order by op)
+from ({entry expressions}) entries (op, entry), pg_class where oid = relation
 
 --- trigger function
 -- A format. After DDL on its table, the function replaces itself, and evaluates the new expression for the current row.
 begin
   {admit applier}
   if syzygy_dropped.%2$s_layout('%3$s'::pg_catalog.regclass) = %4$L then
-    if (%5$s) then perform syzygy_dropped.%2$s_store(); end if;
+    if TG_OP = 'UPDATE' then
+      if not (%9$s) then return null; end if;
+    elsif not (case TG_OP when 'DELETE' then %7$s else %8$s end) then
+      return null;
+    end if;
+    perform syzygy_dropped.%2$s_store();
     return null;
   end if;
   declare
-    renewed record := syzygy_dropped.%2$s_generate(%2$L, '%3$s', %1$L, %6$s, %7$L);
+    renewed record := syzygy_dropped.%2$s_generate(%2$L, '%3$s', %1$L, %5$s, %6$L);
   begin
     perform pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || renewed.layout_entry, true);
-    execute 'select ' || renewed.collect || ' from (select ($1).*) old, (select ($2).*) new, (select $3, $4) fired (op, part)'
-      using OLD, NEW, TG_OP, TG_RELID;
+    execute 'select ' || renewed.collect[pg_catalog.strpos('DIU', TG_OP::"char")] || ' from (select ($1).*) old, (select ($2).*) new'
+      using OLD, NEW, TG_RELID;
     perform syzygy_dropped.%2$s_store();
     return null;
   end;
@@ -83,8 +96,7 @@ declare
   {enter block}
   layout jsonb;
   lists jsonb;
-  template text := $collect${collect entry}$collect$;
-  arguments text[];
+  in_trigger text[];
 begin
   execute format('select syzygy_dropped.%s_layout($1)', log) into layout using relation;
   layout_entry := ',' || chr(10) || json_build_array('L', relation, 0, 0, layout::text)::text;
@@ -93,11 +105,10 @@ begin
     select list, case count(*) when 1 then min(code) else string_agg('pg_catalog.concat(' || code || ')', ', ' order by first) end as code
     from (select list, min(attnum) as first, string_agg(code, ', ' order by attnum) as code from ({cell expressions}) cells group by list, attnum / 20) groups
     group by list) joined;
-  arguments := array[relation::text, coalesce(lists ->> 'key', 'null'), coalesce(lists ->> 'changed', 'null'), coalesce(lists ->> 'others', 'null')];
-  collect := format(template, variadic arguments || array['fired.op', 'fired.part']);
+  select min(expressions) filter (where part = 'TG_RELID'), min(expressions) filter (where part = '$3') into in_trigger, collect
+  from unnest(array['TG_RELID', '$3']) part, lateral ({collecting expressions}) written (expressions);
   execute format('create or replace function syzygy_dropped.%s_%s() returns trigger language plpgsql security definer as %L', log, relation,
-    format($trigger${trigger function}$trigger$, applier, log, relation, layout, format(template, variadic arguments || array['TG_OP', 'TG_RELID']),
-      known, fresh));
+    format($trigger${trigger function}$trigger$, applier, log, relation, layout, known, fresh, in_trigger[1], in_trigger[2], in_trigger[3]));
   {leave block}
 end
 

@@ -5,14 +5,17 @@
 --   writes   Each has a "table" as SQL spells it, and an "event": insert, update or delete. An update may list its "columns".
 --   code     SQL that is searched for writes and calls, as the bodies of triggers and functions are.
 --   schema   That of Syzygy's own tables.
--- Returns {"tables", "runs_code"}: the tables to arm, and whether a trigger, rule or function is reached. A miss costs a second attempt or a
--- named gap, and a false match two brief locks.
-with /* syzygy */ recursive reached (id, event, columns) as (
+-- Returns {"tables", "runs_code"}: the tables to arm, and whether more may change: through a trigger, a rule, a function, or a name in "writes"
+-- that the step has yet to create. A miss costs a second attempt or a named gap, and a false match two brief locks.
+with /* syzygy */ recursive listed (id, event, columns) as (
   select {spelled table}, event collate "C", columns
-  from pg_catalog.jsonb_to_recordset($1::jsonb -> 'writes') w ("table" text, event text, columns name[]), lateral (select "table") given (spelled)
+  from pg_catalog.jsonb_to_recordset($1::jsonb -> 'writes') w ("table" text, event text, columns name[]), lateral (select "table") given (spelled)),
+reached as (
+  table listed
   union select named.* from pg_catalog.jsonb_array_elements_text($1::jsonb -> 'code') code, lateral ({named in code}) named
   union select more.* from reached r, lateral ({reached by write}) more where r.id is not null)
-select pg_catalog.jsonb_build_object('runs_code', exists (select from reached where event in ('call', 'rule')), 'tables', array(
+select pg_catalog.jsonb_build_object('runs_code', exists (select from reached where event in ('call', 'rule'))
+    or exists (select from listed where id is null and event <> 'insert'), 'tables', array(
   select {table reference} from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace, (select $1::jsonb) given (request)
   where c.oid = any (array(select coalesce(pg_catalog.pg_partition_root(id)::oid, id) from reached where event in ('update', 'delete')))
     and c.relkind in ('r', 'p') and {is application table} order by c.oid))::text
@@ -95,6 +98,7 @@ declare
   gaps jsonb := '[]';
   tables jsonb := '[]';
   answer boolean;
+  prepared text;
 begin
   triggers := {trigger versions};
   if request ->> 'phase' = 'begin' then
@@ -155,10 +159,8 @@ if request ->> 'phase' = 'checkpoint' then
   end loop;
   triggers := {trigger versions};
 end if;
-if log_table is not null and not state ? 'last_chunk' then
-  -- The lock keeps the log from being closed or purged.
-  execute format('lock table %1$s in row exclusive mode; select $1 || jsonb_build_object(''last_chunk'', coalesce(max(n), 0)) from %1$s', log_table)
-    into state using state;
+if log_table is not null then
+  execute format('lock table %s in row exclusive mode', log_table);  -- keeps it from being closed or purged
 end if;
 perform set_config('syzygy.watched', (state || jsonb_build_object('triggers', triggers))::text, true),
   set_config('syzygy.keep', case when log_table is null then '' else log end, true);
@@ -174,6 +176,10 @@ case when touched.is_seen then case current_setting('syzygy.log_is_full') when '
     when 'refused' then 'the server refused the keeping trigger'
     else 'the change was not foreseen, so the table had no keeping trigger' end end
 
+--- attached tables
+-- Those that the step has made partitions of `touched` after they were armed. Their entries have their own OID.
+array(select tgrelid from {log triggers} own where tgparentid = 0 and pg_partition_root(tgrelid) = touched.id::oid)
+
 --- settle changes
 if log_table is not null then
   execute format('select syzygy_dropped.%I()', log || '_store');
@@ -181,17 +187,21 @@ if log_table is not null then
 end if;
 for touched in
   select key as id, value::boolean as is_seen, concat_ws('.', nullif(n.nspname, 'public'), c.relname) as name, {table reference} as reference
-  from jsonb_each(changed) left join lateral (select * from pg_class where oid = key::oid offset 0) c on true
-  join pg_namespace n on n.oid = c.relnamespace order by 3
+  from jsonb_each(changed) join pg_class c on c.oid = key::oid join pg_namespace n on n.oid = c.relnamespace order by 3
 loop
   if not touched.is_seen and not (triggers || coalesce(request -> 'excused', '{}')) ? touched.id then unarmed := unarmed || touched.reference; end if;
   gaps := gaps || jsonb_path_query_array(jsonb_build_object('table', touched.name, 'reason', {gap reason}), '$ ? (@.reason != null)');
   continue when log_table is null or about -> 'tables' ? touched.name;
-  execute format('select exists (select from %s where n > $1 and entries ~ $2)', log_table) into answer
-    using coalesce((state -> 'last_chunk')::bigint, 0), format('%s[[]"[UD]",%s,', chr(10), touched.id);
+  execute format('select exists (select from %1$s where entries ~ $1 and n between (select coalesce(max(n), 0) from %1$s '
+    'where kept is not null and xact <> txid_current()) and (select max(n) from %1$s))', log_table) into answer
+    using format('%s[[]"[UD]",(%s),', chr(10), array_to_string(touched.id::oid || {attached tables}, '|'));
   if answer then tables := tables || to_jsonb(touched.name); end if;
 end loop;
 if unarmed <> '[]' and request -> 'may_rerun' = 'true' then
+  -- A PREPARE survives the rollback, and would fail the next attempt.
+  for prepared in select name from pg_prepared_statements where from_sql and prepare_time >= now() loop
+    execute format('deallocate %I', prepared);
+  end loop;
   raise sqlstate 'SY004' using message = 'the migration changes rows of which there is no copy', detail = unarmed;
 end if;
 if gaps <> '[]' and request -> 'require' = 'true' then
@@ -205,13 +215,13 @@ perform set_config('syzygy.keep', '', true), set_config('syzygy.result', jsonb_b
 
 --- describe changes
 -- Row security without a policy also hides the log from pg_read_all_data. A backfill rewrites the comment only for news, or every ten seconds.
-if (select bool_or(relrowsecurity) and not bool_or(relrowsecurity and oid = log_table) from pg_class
-    where oid = any (log_table::oid || array(select jsonb_object_keys(triggers)::oid))) then
-  execute format('alter table %s enable row level security', log_table);
-end if;
 if request -> 'is_batch' is distinct from 'true' or tables <> '[]' or not about -> 'gaps' @> gaps
   or extract(epoch from now()) + (about -> 'seconds')::numeric > (about -> 'expires_at')::numeric + 10
 then
+  if (select bool_or(relrowsecurity) and not bool_or(relrowsecurity and oid = log_table) from pg_class
+      where oid = any (log_table::oid || array(select jsonb_object_keys(triggers)::oid))) then
+    execute format('alter table %s enable row level security', log_table);
+  end if;
   {lock log description}
   {add gaps}
   about := about - 'restored' || jsonb_build_object('tables', (about -> 'tables') || tables,

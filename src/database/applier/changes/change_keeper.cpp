@@ -196,8 +196,9 @@ StepFailed ChangeKeeper::refusal(const std::string& what) const {
   failure.message = step_.file + ": " + what + "\nStep " + step_.step.id.value +
                     (watch_.is_batch ? " stopped before that batch" : " was not applied") +
                     ", because keep_changed is \"require\". " + advice;
-  failure.coded = CodedMessage{
-      "COPY_FAILED", {{"object", "the changed rows"}, {"cause", "keep_changed allows no gap"}, {"hint", advice}}};
+  failure.coded =
+      CodedMessage{"COPY_FAILED", {{"object", "the changed rows"}, {"cause", "keep_changed allows no gap"}}};
+  failure.coded.arguments["hint"] = advice;
   return failure;
 }
 

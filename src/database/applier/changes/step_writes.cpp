@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "applier/statements.h"
+#include "base/text.h"
 #include "db/quote.h"
 #include "migration/sql/generated/child_fill.h"
 #include "migration/sql/split_output.h"
@@ -33,6 +34,8 @@ class WriteReader {
       is_searched = is_searched || may_name_more(action, statement.text);
     }
     if (is_searched) search(statement.text);
+    // As in ADD COLUMN number int DEFAULT next_number(). The server's forecast cannot know that function yet.
+    if (is_searched && !writes_.runs_queries) writes_.runs_queries = names_own_routine(statement.text);
     if (!is_generated && std::ranges::any_of(analysis.actions, &migration::Action::is<op::CreateRoutine>))
       routines_.push_back(statement.text);
     added_.read(statement, analysis);
@@ -56,6 +59,7 @@ class WriteReader {
     writes_.runs_queries = writes_.runs_queries || is_query;
     does_more_ = does_more_ || (is_query && !fills_added_columns(action)) ||
                  action.is<op::CreateTrigger, op::CreateRule, op::ToggleTriggers, op::Attach>();
+    if (action.is<op::CreateRoutine>()) routine_names_.insert(to_lower(action.object.name));
     if (!action.is<op::Write>() || action.object.name.empty()) return;
     const std::string table = db::quoted_name(action.object);
     if (const auto* const update = action.as<op::Update>()) {
@@ -70,6 +74,11 @@ class WriteReader {
     if (const auto* const insert = action.as<op::Insert>()) return !insert->only_values;
     if (action.is<op::AddColumn, op::AlterColumnType>()) return text.contains('(');
     return action.is<op::Write, op::Select, op::AsQuery, op::Call, op::HiddenCode, op::Unknown>();
+  }
+
+  [[nodiscard]] bool names_own_routine(const std::string& text) const {
+    const std::string lowered = to_lower(text);
+    return std::ranges::any_of(routine_names_, [&](const std::string& name) { return lowered.contains(name); });
   }
 
   void search(const std::string& text) {
@@ -99,7 +108,8 @@ class WriteReader {
   const std::vector<db::FreshColumn>& fresh_;
   StepWrites writes_;
   AddedColumns added_;
-  std::vector<std::string> routines_;  // that the step defines, and may call
+  std::vector<std::string> routines_;    // that the step defines, and may call
+  std::set<std::string> routine_names_;  // theirs, in lower case
   std::size_t searched_bytes_ = 0;
   bool does_more_ = false;  // than fill the columns that it adds
 };
