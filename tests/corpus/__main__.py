@@ -31,6 +31,7 @@ def parse_arguments(names: list[str]) -> argparse.Namespace:
     parser.add_argument("--releases", type=int, default=30, metavar="N", help="how many migrations of each project ship one by one [30]")
     parser.add_argument("--plans-only", action="store_true", help="apply nothing; with SYZYGY_RELEASED, a quick comparison of the plans")
     parser.add_argument("--quick", action="store_true", help="only judge the releases, and run those that need no decision on rows")
+    parser.add_argument("--keeping-only", action="store_true", help="only apply each history with keep_changed, and compare it")
     parser.add_argument("--list", type=Path, metavar="FILE", help="write a line per release: project, file, outcome, questions and rows")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), metavar="N", help="projects at a time [one per core]")
     arguments = parser.parse_intermixed_args()
@@ -110,7 +111,7 @@ def main() -> int:
         chosen = random.Random(seed).sample(chosen, min(arguments.sample, len(chosen)))
     syzygy = Path(os.environ["SYZYGY"]).absolute()
     released, clones = path_in("SYZYGY_RELEASED"), path_in("SYZYGY_CORPUS_CLONES")
-    options = Options(syzygy, released, clones, arguments.releases, arguments.plans_only, arguments.quick, seed)
+    options = Options(syzygy, released, clones, arguments.releases, arguments.plans_only, arguments.quick, seed, arguments.keeping_only)
     known, rewrite, reports = refusals.load(), bool(os.environ.get("SYZYGY_REWRITE")), []
 
     print_row("project", "migrations", *(outcome.value for outcome in Outcome), "seconds")

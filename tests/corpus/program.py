@@ -14,7 +14,6 @@ from tests.e2e.support.processes import BOUND
 
 HANG_SECONDS = 5 * BOUND
 REFUSED = 65
-KEPT = re.compile(r"kept (\d+) changed rows? of ")
 # A step outside a transaction is the only gap that a project can cause on a server of its own.
 UNEXPECTED_GAP = re.compile(r"(?:cannot|could not) (?:keep the|remove the keeping|read which changed)(?!.*outside a transaction).*")
 
@@ -44,7 +43,6 @@ class Answer:
 class Program:
     path: Path
     directory: Path
-    rows_kept: int = 0  # by keep_changed, which init turns on
 
     def run(self, *arguments: str, codes: tuple[int, ...] = (0,)) -> Answer:
         """Raises Fault unless it exits with one of `codes`."""
@@ -70,5 +68,4 @@ class Program:
             raise Fault(f"{command} exited {answer.code}\n{answer.out[-1500:]}{answer.err[-1500:]}")
         if gap := UNEXPECTED_GAP.search(answer.err):
             raise Fault(f"{command} {gap[0]}")
-        self.rows_kept += sum(map(int, KEPT.findall(answer.err)))
         return answer

@@ -1,5 +1,6 @@
 """Everything that the check does with one project, on a server of its own."""
 
+import re
 import time
 from collections import Counter
 from contextlib import ExitStack, closing
@@ -31,6 +32,7 @@ class Options:
     plans_only: bool = False
     quick: bool = False
     seed: int = 1
+    keeping_only: bool = False
 
 
 @dataclass
@@ -81,6 +83,10 @@ class Trial:
             if self.options.plans_only:
                 return
             expected = None if self.options.quick else self._replay(replay)
+        if expected and self.server:
+            self._migrate_keeping(ids[0], expected)
+        if self.options.keeping_only:
+            return
         if expected:
             self.syzygy.run("lint", "--output", "json", codes=(0, 1))
             self._verify(ids[self.first_release - 1])
@@ -90,14 +96,22 @@ class Trial:
         if expected:
             self._migrate_whole(releases, expected)
         self._ship(releases, ids)
-        if self.syzygy.rows_kept:
-            self.report.notes.append(f"migrate kept {self.syzygy.rows_kept} changed rows")
         if expected:
             self._compare(expected, releases, "the last release")
 
     def _replay(self, empty: Database) -> Snapshot:
         empty.replay(self.migrations)
         return empty.snapshot()
+
+    def _migrate_keeping(self, first: str, expected: Snapshot) -> None:
+        """A first deployment keeps nothing, so it ends after one migration."""
+        with temporary(self._create("keeping")) as database:
+            self.syzygy.run("migrate", "--local", "--database", database.url, "--to", first)
+            said = self.syzygy.run("migrate", "--local", "--database", database.url).err
+            self._compare(expected, database, "migrate with keep_changed")
+        rows, reruns = sum(map(int, re.findall(r"kept (\d+) changed row", said))), said.count("running it again")
+        if rows or reruns:
+            self.report.notes.append(f"changed rows kept: {rows}; steps run again for that: {reruns}")
 
     def _migrate_whole(self, releases: Database, expected: Snapshot) -> None:
         with temporary(releases.copy("whole")) as whole:
