@@ -32,9 +32,9 @@ class DropFigures:
 
 
 class Users:
-    """A fresh copy of the table, with the drop pending."""
+    """A fresh copy of the table, with one migration pending."""
 
-    def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
+    def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int, pending: str = "ALTER TABLE users DROP COLUMN fax;") -> None:
         self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
         self.url = f"{postgres.url.rsplit('/', 1)[0]}/{name}?sslmode=disable"
         self.root = bench.directory / name
@@ -49,14 +49,17 @@ class Users:
             "VACUUM ANALYZE",
             "CHECKPOINT",
         )
-        (self.migrations / "0002_drop_fax.sql").write_text("ALTER TABLE users DROP COLUMN fax;")
+        (self.migrations / "0002_fax.sql").write_text(pending)
 
     def psql(self, *statements: str) -> str:
         commands = [word for statement in statements for word in ("-c", statement)]
         return run(self.postgres.bin / "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", *commands, self.url).strip()
 
+    def migrate_command(self, *flags: str) -> list[object]:
+        return [self.program, "migrate", "--local", "--database", self.url, "--dir", self.migrations, *flags]
+
     def migrate(self, *flags: str) -> None:
-        run(self.program, "migrate", "--local", "--database", self.url, "--dir", self.migrations, *flags)
+        run(*self.migrate_command(*flags))
 
     def restore(self) -> None:
         run(self.program, "dropped", "restore", "users.fax", "--database", self.url)

@@ -40,6 +40,7 @@ import schema_row
 import stall_row
 import table_move_row
 import type_change_row
+import undo_row
 import verify_row
 from figures import Bench, Failed
 
@@ -70,6 +71,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "table move": lambda: table_move_row.table_move(bench),
         "key": lambda: key_row.key(bench),
         "drop": lambda: drop_row.drop(bench),
+        "undo": lambda: undo_row.undo(bench),
         "django loop": lambda: loop_row.django_loop(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
