@@ -25,7 +25,8 @@ begin
         select * from (select *, row_number() over (partition by digest) as nth from wanted) numbered
           full join (select *, row_number() over (partition by digest) as nth, count(*) over (partition by digest) as equals from present) found
           using (digest, nth) offset 0) paired
-      where id is not null and (equals = 1 or equals > 1 and not $2)$$, scan.side, scan.kept_cells, scan.live_cells, scan.target_rows) using scan.job, scan.must_be_unique;
+      where id is not null and (equals = 1 or equals > 1 and not $2)$$,
+      scan.side, scan.kept_cells, scan.live_cells, scan.target_rows) using scan.job, scan.must_be_unique;
   end loop;
   analyze {work}_places (id);
 
