@@ -94,6 +94,34 @@ class Transactions(ChangesTest):
         ended = self.migrate(POST + "ALTER TABLE single ADD loud int DEFAULT shout();", said=["kept 3 changed rows of users"])
         self.assertNotIn("again", ended.err + ended.out)
 
+    def test_lastval_is_that_of_the_step(self):
+        self.migrate(ORDERS + "CREATE SEQUENCE prices START 5000;")
+        self.migrate(POST + f"SELECT nextval('prices'); {NEGATE} UPDATE orders SET cents = lastval();")
+        self.assertEqual(self.sql("SELECT DISTINCT cents FROM orders"), [(5000,)])
+
+    def test_a_step_with_a_prepared_statement_can_run_again(self):
+        self.migrate(USERS)
+        self.migrate(POST + f"PREPARE wipe AS {WIPE} EXECUTE wipe;", said=["running it again", KEPT])
+
+    def test_a_default_calls_a_function_of_the_same_step(self):
+        self.migrate(USERS + "CREATE TABLE single AS SELECT 1 AS id;")
+        function = f"CREATE FUNCTION wipe() RETURNS int LANGUAGE sql AS '{WIPE} SELECT 1';"
+        self.migrate(POST + function + "ALTER TABLE single ADD wiped int DEFAULT wipe();", said=[KEPT])
+
+    def test_an_enum_is_replaced_between_two_changes(self):
+        self.migrate("CREATE TYPE size AS ENUM ('s', 'm', 'l'); CREATE TABLE shirts AS SELECT 'l'::size;")
+        replace = """ALTER TYPE size RENAME TO old_size; CREATE TYPE size AS ENUM ('s', 'm');
+            ALTER TABLE shirts ALTER size TYPE size USING size::text::size; DROP TYPE old_size;"""
+        self.migrate(POST + f"UPDATE shirts SET size = 'm'; {replace} UPDATE shirts SET size = 's';")
+        self.assertEqual(self.cells(1), [("l", "m"), ("m", "s")])
+
+    def test_a_changed_table_becomes_a_partition(self):
+        self.migrate(ORDERS)
+        attach = "CREATE TABLE sales (LIKE orders) PARTITION BY RANGE (id); ALTER TABLE sales ATTACH PARTITION orders DEFAULT;"
+        self.migrate(POST + NEGATE + attach, said=["kept 600 changed rows of sales"])
+        self.assertEqual(self.cells(2), CENTS)
+        self.assert_closed()
+
     def test_odd_names_wide_tables_and_ddl_between_the_changes(self):
         table = '"a %s \'$1\\ ""t"'
         columns = '"by" text COLLATE "C", "%1$s\'" text COLLATE "POSIX", old interval, tg_op int, op int'
@@ -124,6 +152,11 @@ class Gaps(ChangesTest):
         self.assertEqual(any(table == "users" and reason in recorded for table, recorded in self.gaps()), is_recorded)
         self.sql("UPDATE users SET fax = (id * 111)::text WHERE id <> 2")
         self.assert_closed()
+
+    def test_a_table_that_is_renamed_outside_a_transaction_is_a_gap(self):
+        self.migrate(USERS)
+        self.migrate(POST + OUTSIDE + "ALTER TABLE users RENAME TO people; DELETE FROM people;", said=["cannot keep the rows"])
+        self.assertEqual(self.gaps(), [(None, "the step runs outside a transaction")])
 
     def test_try_names_each_gap_and_require_rolls_back(self):
         self.migrate(USERS)
