@@ -11,10 +11,10 @@ _TARGET = re.compile(rf"(?i)(UPDATE|DELETE FROM|INSERT INTO) (?:ONLY )?({_NAME})
 _ASSIGNED = re.compile(rf"(?i)(?: SET|,) ({_WORD}) ?=")
 _LOCKING = re.compile(rf"(?i)SELECT .*? FROM ({_NAME})")
 _LOCKS_ROWS = re.compile(r"(?i) FOR (?:NO KEY )?UPDATE\b")
-_WRITES = re.compile(r"(?i)(?:INSERT|UPDATE|DELETE|MERGE|WITH|COPY|DO|CALL|EXECUTE|EXPLAIN|CREATE (?:UNLOGGED )?TABLE [^(]* AS)\b")
+_WRITES = re.compile(r"(?i)(?:INSERT|UPDATE|DELETE|MERGE|WITH|COPY|DO|CALL|PREPARE|EXECUTE|EXPLAIN|CREATE (?:UNLOGGED )?TABLE [^(]* AS)\b")
 _CALL = re.compile(r'(?:"[^" ]+"|\b\w+) ?\(')
 _BLOCK = re.compile(r"(?i)DO\b")
-_READS = re.compile(r'(?i) FROM (?:"|pg_|syzygy_)|\bpg_catalog\.')  # as the ORM, Django's introspection and this package do
+_READS = re.compile(r'(?i) FROM (?:pg_|"?syzygy_)|\bpg_catalog\.')  # as Django's introspection and this package do
 _HARMLESS_CALL = re.compile(r"(?i)(?:pg_\w+|to_reg\w+|current_\w+|set_config|setval|count|min|max|coalesce|exists|in|select) ?\(")
 _BOOKKEEPING = re.compile(r'"?(?:django_migrations\b|syzygy_)')
 
@@ -52,6 +52,14 @@ def intent_of(sql: str) -> Intent:
     return Intent(tuple(dict.fromkeys(filter(None, map(_write_of, parts)))), tuple(dict.fromkeys(code)))
 
 
+def overwrites_of(sql: str) -> Intent:
+    """Unlike :func:`intent_of`, it leaves INSERT and every SELECT for the server to judge."""
+    parts = parts_of(sql)
+    writes = [_write_of(part) for part in parts if part[:6].upper() in ("UPDATE", "DELETE")]
+    code = [sql] if may_write(sql) else [part for part in parts if part[:6].upper() == "SELECT"]
+    return Intent(tuple(dict.fromkeys(filter(None, writes))), tuple(code))
+
+
 def parts_of(sql: str) -> List[str]:
     """:func:`statements`, without the cost of splitting each statement of the ORM."""
     return [sql] if is_plain_query(sql) and "\n" not in sql and "'" not in sql else statements(sql)
@@ -61,8 +69,14 @@ def _may_write(statement: str) -> bool:
     if target := _TARGET.match(statement):
         return not _BOOKKEEPING.match(target[2])
     if statement[:6].upper() == "SELECT":
-        return not _READS.search(statement) and not all(map(_HARMLESS_CALL.match, _CALL.findall(statement)))
+        is_read = _is_of_orm(statement) or _READS.search(statement)
+        return not is_read and not all(map(_HARMLESS_CALL.match, _CALL.findall(statement)))
     return bool(_WRITES.match(statement))
+
+
+def _is_of_orm(query: str) -> bool:
+    """It quotes each table, qualifies each column, and writes most functions in upper case."""
+    return ' FROM "' in query and ('"."' in query or all(call.isupper() for call in _CALL.findall(query)))
 
 
 def _clues(statement: str) -> List[str]:

@@ -98,6 +98,20 @@ class ChangedTest(ObservedTest):
         self.assertNotIn("counts", said)
         self.assertEqual(self.shop.query("SELECT to_regnamespace('syzygy_dropped')"), [(None,)])
 
+    def test_online_steps_keep_an_old_column_that_resembles_a_new_one(self):
+        self.shop.write("settings.py", STAGES + KEEP)
+        self.execute("UPDATE shop_order SET note = NULL WHERE id <= 5")
+        operations = """migrations.AddField("Item", "note", models.TextField(null=True)),
+            migrations.RunSQL("UPDATE shop_order SET note = '' WHERE note IS NULL", ""),
+            migrations.AlterField("Order", "note", models.TextField()),
+            migrations.AlterField("Order", "total", models.BigIntegerField(null=True)),
+            migrations.RunSQL("UPDATE shop_order SET total = 0 WHERE id > 50", "")"""
+        self.shop.step("0002_change", operations, "0001_initial", more='stage = "post_deploy"')
+        self.manage("syzygysplit", "shop.0002")
+        self.assertIn("kept 15 changed rows of shop_order", self.manage("migrate", **REQUIRE))
+        self.dropped("restore", "shop.0002_change")
+        self.assertEqual(self.shop.query("SELECT id FROM shop_order WHERE total <> id"), [])
+
     def test_a_table_that_code_misses_is_a_gap(self):
         self.change(code=f"sql({DYNAMIC})", start=UNFORESEEN)
         self.assertEqual(self.assert_gap("the change was not foreseen").count("called"), 1)
@@ -115,6 +129,19 @@ class ChangedTest(ObservedTest):
     def test_code_without_a_transaction_is_a_gap(self):
         self.change(code="orders.update(note='')", atomic=False)
         self.assert_gap("outside a transaction")
+
+    def test_sql_without_a_transaction_is_a_gap_under_any_name(self):
+        for script in 'SELECT purge(id) FROM "tags"', "CREATE VIEW labels AS TABLE tags; DELETE FROM labels":
+            self.reset_database()
+            self.execute("CREATE FUNCTION purge(int) RETURNS void LANGUAGE sql AS 'DELETE FROM shop_item WHERE id = $1'")
+            self.change(f"RunSQL({script!r})", atomic=False)
+            self.assertIn("deleted 60 rows", self.assert_gap("outside a transaction"))
+
+    def test_a_callback_after_the_commit_is_counted_and_is_a_gap(self):
+        self.change(code="transaction.on_commit(lambda: sql('delete from tags;'))")
+        said = self.manage("migrate", **TRY)
+        self.assertIn("deleted 60 rows of tags", said)
+        self.assertIn("outside a transaction", said)
 
     def test_a_write_through_another_alias_is_a_gap(self):
         self.change(code="orders.using('other').update(note='')")

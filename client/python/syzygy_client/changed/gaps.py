@@ -24,6 +24,7 @@ ENDED_TRANSACTION = Gap("the migration ends its transaction by itself")
 SETS_ISOLATION = Gap("one script both sets the isolation level and changes rows")
 CALLERS_TRANSACTION = Gap("migrate was called inside a transaction")
 UNSEEN_WRITE = Gap("a transaction of the migration wrote rows before it could be watched")
+ADDED_COLUMNS = Gap("the keeping triggers could not be extended to new columns")
 PURGED = Gap("the copy was purged while the migration ran")
 
 _REMEDIES = {

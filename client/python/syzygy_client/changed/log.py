@@ -93,6 +93,15 @@ class ChangeLog:
         if self._db.transaction_state() == OPEN:
             self._db.raw(REFRESH_CACHES)
 
+    def include_added_columns(self) -> bool:
+        """A trigger ignores the columns that are newer than itself. Once committed, one may hold older values, as after a change of type."""
+        try:
+            for trigger in keeping_triggers(self._apart().db, self.name) if self.name else ():
+                self._apart().run("prepare trigger", self._arming(trigger))
+        except (DatabaseError, InterfaceError):
+            return False
+        return True
+
     def has_written(self) -> bool:
         """In the migration's transaction."""
         return any(mode == "RowExclusiveLock" for _, mode in self._db.raw(_OWN_LOCKS, fetch=True))

@@ -15,11 +15,11 @@ from django.db import DatabaseError
 from ..activity import TablesMissed, activity_of
 from ..databases import ABORTED, IDLE, OPEN, Postgres, state_of
 from ..forecast import is_repeatable, uses_transaction
-from ..patching import replaced
+from ..patching import around_commit_hooks, replaced
 from ..shared_statements import RESULT, block, do, literal, requesting, statement
 from ..statements import ending, is_plain_query, precedes_queries, sets_isolation
 from ..step_guard import is_guarded
-from ..writes import Intent, intent_of, may_write, parts_of
+from ..writes import Intent, intent_of, may_write, overwrites_of, parts_of
 from . import gaps
 from .forecast import Forecast
 from .gaps import Gap
@@ -37,6 +37,8 @@ select {transaction}, pg_catalog.to_regproc('syzygy_dropped.' || {log} || '_watc
   pg_catalog.to_regclass('syzygy_dropped.' || {log}) is not null, pg_catalog.txid_current_if_assigned() is not null
 """
 _SWITCHES_TRIGGERS = re.compile(r"(?i)ABLE\s+(?:\w+\s+)?TRIGGER\b")
+_ADDS_COLUMN = re.compile(r"(?i)\bADD\s")
+_DYNAMIC = re.compile(r"(?i)\bEXECUTE\b")
 _OUTDATES_FORECASTS = re.compile(r"(?i)\b(?:CREATE|ALTER|DROP|search_path)\b")
 T = TypeVar("T")
 
@@ -51,10 +53,11 @@ class Watch:
         self._is_resumable = bool(getattr(migration, "resumable", False))
         self._is_repeatable = self._is_atomic and is_repeatable(migration)
         self._is_nested = not db.connection.get_autocommit()  # in the caller's transaction, which outlasts the log
-        self._is_running = False  # the operations are
+        self._is_running = False  # the operations are, or their on_commit() callbacks
         self._is_inside = False  # of a statement, for which the fence may send its own
         self._intents: Set[Intent] = set()  # whose tables are armed
         self._missed: List[Table] = []
+        self._has_added_columns = False  # since the last watched transaction began
         self._reruns = 0
         self._refusal: Optional[Exception] = None
         # About the current transaction:
@@ -70,7 +73,8 @@ class Watch:
         connection = self._db.connection
         with replaced(connection, "_commit", partial(self._commit, connection._commit)), connection.execute_wrapper(self._statement):
             with replaced(connection, "_rollback", partial(self._rollback, connection._rollback)):
-                yield
+                with around_commit_hooks(connection, partial(replaced, self, "_is_running", True)):
+                    yield
 
     def before_attempt(self) -> None:
         self._forget_transaction(is_undone=True)
@@ -118,15 +122,19 @@ class Watch:
     # ---- statements
 
     def _statement(self, execute: Callable[..., T], sql: Any, *more: Any) -> T:
-        text = self._db.text_of(sql)
-        is_of_migration = self._is_running or (is_plain_query(text) and may_write(text))  # as in an on_commit() callback
-        if not is_of_migration or self._is_inside or self._is_nested or activity_of(self._db.connection).is_generated:
+        if not self._is_running or self._is_inside or self._is_nested:
             return execute(sql, *more)
-        with replaced(self, "_is_inside", True):
-            self._before(text)
+        text = self._db.text_of(sql)
+        if activity_of(self._db.connection).is_generated:
             result = execute(sql, *more)
-            if not is_plain_query(text):
-                self._after(text)
+        else:
+            with replaced(self, "_is_inside", True):
+                self._before(text)
+                result = execute(sql, *more)
+                if not is_plain_query(text):
+                    self._after(text)
+        if not self._is_atomic and not is_plain_query(text) and _ADDS_COLUMN.search(text):
+            self._has_added_columns = True
         return result
 
     def _before(self, sql: str) -> None:
@@ -141,7 +149,7 @@ class Watch:
             if not may_write(sql) and (not self._watches_everything() or precedes_queries(sql)):
                 return
             if not self._db.in_transaction():
-                if gaps.OUTSIDE_TRANSACTION not in self._log.gaps and self._may_overwrite(sql):
+                if gaps.OUTSIDE_TRANSACTION not in self._log.gaps and may_write(sql) and self._may_overwrite(sql):
                     self.admit([gaps.OUTSIDE_TRANSACTION])
                 return
             if any(map(sets_isolation, parts_of(sql))):
@@ -170,10 +178,11 @@ class Watch:
             self._check("checkpoint")
 
     def _may_overwrite(self, sql: str) -> bool:
-        if not may_write(sql):
+        intent = overwrites_of(sql)
+        if not any(intent):
             return False
-        reached = self._log.forecast(Intent(code=(sql,)))
-        return bool(reached["tables"] or reached["runs_code"] or re.search(r"(?i)\bEXECUTE\b", sql))
+        reached = self._log.forecast(intent)
+        return bool(reached["tables"] or reached["runs_code"] or any(map(_DYNAMIC.search, intent.code)))
 
     # ---- arming
 
@@ -205,6 +214,9 @@ class Watch:
         if self._missed:  # before the first query, which may take the transaction's snapshot
             log.arm(self._missed, is_in_transaction=False)
             self._missed = []
+        if self._has_added_columns and not log.include_added_columns():
+            self.admit([gaps.ADDED_COLUMNS])
+        self._has_added_columns = False
         sql = _START.format(
             transaction=_TRANSACTION,
             log=literal(log.name) if log.name else "null",

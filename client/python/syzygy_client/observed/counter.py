@@ -13,7 +13,7 @@ from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional, TypeVar
 from django.db import DatabaseError, InterfaceError
 
 from ..databases import IDLE, OPEN, Postgres
-from ..patching import replaced
+from ..patching import around_commit_hooks, replaced
 from ..shared_statements import statement
 from ..statements import ends_transaction, is_plain_query, statements
 from ..writes import may_write
@@ -60,6 +60,7 @@ class RowCounter:
             stack.enter_context(replaced(connection, "set_autocommit", partial(self._set_autocommit, connection.set_autocommit)))
             stack.enter_context(replaced(connection, "_commit", partial(self._commit, connection._commit)))
             stack.enter_context(replaced(connection, "_rollback", partial(self._rollback, connection._rollback)))
+            stack.enter_context(around_commit_hooks(connection, self.running))
             stack.enter_context(connection.execute_wrapper(self._statement))
             yield
 
@@ -121,7 +122,7 @@ class RowCounter:
     def _statement(self, execute: Callable[..., T], sql: Any, *more: Any) -> T:
         text = self._db.text_of(sql)
         self._notice_unseen_end()
-        if self._is_running or is_plain_query(text):  # an on_commit() callback runs after the migration
+        if self._is_running:
             self._expect(text)
         result = execute(sql, *more)
         self._has_begun = True

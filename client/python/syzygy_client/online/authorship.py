@@ -22,5 +22,11 @@ def is_generated(step: Step, steps: Sequence[Step], migration: Any) -> bool:
     assignment = _ASSIGNMENT.search(step.sql)
     if not assignment:
         return False
-    column, only_fires_trigger = assignment[1].strip('"'), bool(assignment[2])
-    return only_fires_trigger or any(re.search(rf'ADD COLUMN "?{re.escape(column)}"? ', other.sql) for other in steps)
+    column, only_fires_trigger = assignment[1], bool(assignment[2])
+    addition = rf"ALTER TABLE {re.escape(_unquoted(step.table))}\s[^;]*?ADD COLUMN {re.escape(_unquoted(column))} "
+    return only_fires_trigger or any(re.search(addition, _unquoted(other.sql)) for other in steps)
+
+
+def _unquoted(sql: str) -> str:
+    """Django quotes every name, and ``split`` only where it must."""
+    return sql.replace('"', "")
