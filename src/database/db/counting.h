@@ -5,6 +5,7 @@
 // thread.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -39,6 +40,9 @@ class Counting {
   // Whether the counts may include savepoints or exception blocks that were rolled back. `can_roll_back`: the
   // migration's own text has such a block. REQUIRES: no transaction.
   virtual bool may_have_rolled_back(TransactionRange transactions, bool can_roll_back) = 0;
+
+  // The server's time for the readings before the last counted transaction and after it, when it held no lock.
+  [[nodiscard]] virtual std::chrono::microseconds reading_time() const = 0;
 
   // As Connection::run(), which counts nothing. It begins one more transaction before the statement's.
   // REQUIRES: no transaction, and the statement is neither transaction control nor COPY.

@@ -6,6 +6,7 @@
 #include "applier/progress.h"
 #include "base/escaping.h"
 #include "db/backfilling.h"
+#include "db/counting.h"
 
 namespace syzygy::applier {
 namespace {
@@ -124,7 +125,9 @@ BackfillLoop::Turn BackfillLoop::run_batch() {
     size_.overran();
     return std::nullopt;
   }
-  const Micros took = micros_since(began);
+  // No row is locked while the counters are read, and smaller batches would only read them more often.
+  const Micros counting = db_.counting() == nullptr ? Micros{0} : db_.counting()->reading_time();
+  const Micros took = std::max(Micros{1}, micros_since(began) - counting);
   waiter_.reset();
   size_.committed(took, db_.latency());
   announce();

@@ -22,10 +22,12 @@ Statements followed_by(Statements first, Statements second) {
   return first;
 }
 
-// PL/pgSQL that sends {"NAME": RESULT}. The server sends an INFO whatever client_min_messages is.
+// PL/pgSQL for as_reading(), which sends {"NAME": RESULT, "took": MICROSECONDS}. The server sends an INFO whatever
+// client_min_messages is.
 std::string raise_reading(std::string_view name, const std::string& query) {
-  return fmt::format(R"(raise info sqlstate '{}' using message = '{{"{}":' || ({}) || '}}';)", kStateReading, name,
-                     query);
+  return fmt::format(
+      R"(raise info sqlstate '{}' using message = pg_catalog.concat('{{"{}":', ({}), ',"took":', {} - started, '}}');)",
+      kStateReading, name, query, shared_sql("server clock"));
 }
 
 // The migration may have set a timeout that is shorter than the reading.
@@ -92,6 +94,7 @@ Statements PostgresCounting::before_message(bool has_begun) {
   if (!is_started_) forget_baseline();
   if (!is_started_ || phase_ != Phase::kIdle) return {};
   phase_ = Phase::kOpen;
+  reading_time_ = {};
   if (baseline_) return {};
   Statements before = followed_by(as_reading(raise_reading("before", counters_query())), lock_reading());
   return has_begun ? before : in_own_transaction(std::move(before));
@@ -123,7 +126,8 @@ Statements PostgresCounting::lock_reading() const {
 
 Statements PostgresCounting::as_reading(const std::string& body) const {
   if (!has_plpgsql_) return {};
-  return {as_do_block("begin " + body + " exception when others then null; end")};
+  return {as_do_block("declare started bigint; begin started := " + shared_sql("server clock") + ";" + body +
+                      " exception when others then null; end")};
 }
 
 // That saves the next transaction its first reading, unless a pooler gives it another session.
@@ -136,7 +140,11 @@ bool PostgresCounting::resets_counters() const {
 void PostgresCounting::on_reply(const std::vector<std::string>& readings, const Sql<void>& result) {
   for (const std::string& text : readings) {
     const migration::JsonTree tree = reading::parse(text);
-    if (const auto* locks = tree.root().find("locks")) lock_log_.add(*locks);
+    if (const auto* locks = tree.root().find("locks")) {
+      lock_log_.add(*locks);
+      continue;
+    }
+    reading_time_ += std::chrono::microseconds(reading::number(reading::member(tree.root(), "took")));
     if (const auto* before = tree.root().find("before")) take_baseline(*before);
     if (const auto* after = tree.root().find("after")) take_result(*after);
   }

@@ -25,6 +25,7 @@ class PostgresCounting final : public Counting {
   void start() override;
   Counted stop() override;
   bool may_have_rolled_back(TransactionRange transactions, bool can_roll_back) override;
+  [[nodiscard]] std::chrono::microseconds reading_time() const override { return reading_time_; }
   Sql<void> run_counted(std::string_view statement, const RunOptions& options) override;
   void note_transaction_end() override;
   void note_uncounted() override { counted_.incomplete = true; }
@@ -65,6 +66,7 @@ class PostgresCounting final : public Counting {
   bool is_started_ = false;
   Phase phase_ = Phase::kIdle;
   std::optional<Baseline> baseline_;  // between transactions, it is set only if the counters are known to be 0
+  std::chrono::microseconds reading_time_{0};
   Counted counted_;
   LockLog lock_log_;
 };
