@@ -180,8 +180,9 @@ TEST(Rules, ThatSayOldCodeBreaksShowHow) {
   for (const Rule* rule : all_rules()) {
     if (rule->group != HazardGroup::kBreaksOldCode) continue;
     for (const Example& example : rule->fires) {
-      // Only the client fails on an unknown enum value.
-      const bool outside = example.sql.find("DROP DATABASE") != std::string_view::npos || rule->id == "new-enum-value";
+      // Only the client fails on an unknown enum value, or builds a write from the columns that it has read.
+      const bool outside = example.sql.find("DROP DATABASE") != std::string_view::npos ||
+                           rule->id == "new-enum-value" || rule->id == "rows-written-back";
       EXPECT_TRUE(outside || !example.breaks.empty() || !example.refused_as.empty()) << rule->id << ": " << example.sql;
     }
   }
