@@ -90,6 +90,11 @@ class Defaults(StepsTest):
         project = self.between_stages("CREATE TABLE t (a serial);", change, "--bridge-renames", "--stage", "post_deploy")
         self.ends(0, project.run("migrate", "--local"))
 
+    def test_both_names_draw_from_a_sequence_that_replaces_the_old_one(self):
+        change = "ALTER TABLE t RENAME TO u;\nCREATE SEQUENCE ids;\nALTER TABLE u ALTER id SET DEFAULT nextval('ids');"
+        project = self.between_stages("CREATE TABLE t (id serial PRIMARY KEY);", change, "--bridge-renames", "--stage", "pre_deploy")
+        self.assertEqual([project.sql(f"INSERT INTO {name} DEFAULT VALUES RETURNING id") for name in "tu"], [[(1,)], [(2,)]])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -6,6 +6,7 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/source/orm_facts.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {
@@ -94,6 +95,15 @@ std::string copy_defaults(const std::string& view, const std::string& table, con
                      as_sql_text(view), as_sql_text(table), filter);
 }
 
+// Whether a later action gives a column of the renamed table its values from another sequence.
+bool switches_sequence(const Context& context, const Action& rename, const Action& later) {
+  const ObjectName renamed{rename.object.kind, rename.object.schema, new_name_of(rename)};
+  if (!later.is<op::SetDefault>() || !same_object(later.object, renamed)) return false;
+  const std::string function = "nextval";
+  return later.is<op::AddIdentity>() ||
+         has_any_name(context.later_default(renamed, later.part).value_or(""), {&function, 1});
+}
+
 // Through a view without defaults, SET c = DEFAULT writes NULL, and a domain's default hides the table's. Released
 // versions prevented only the latter, and their steps stay as they are.
 std::string same_defaults(const Context& context, const Action& rename, const std::string& view,
@@ -107,6 +117,12 @@ std::string same_defaults(const Context& context, const Action& rename, const st
       if (!action.is<op::DropDefault>() || !same_object(action.object, rename.object)) continue;
       const KnownColumn* column = context.schema.column(rename.object, action.part);
       if (column == nullptr || !column->has_default) filter += " AND attname <> " + as_sql_text(action.part);
+    }
+  }
+  // If the view kept the old sequence, the two releases would draw the same numbers.
+  for (const Analysis& later : context.later()) {
+    for (const Action& action : later.actions) {
+      if (switches_sequence(context, rename, action)) filter += " AND attname <> " + as_sql_text(action.part);
     }
   }
   return copy_defaults(view, table, filter);
