@@ -252,7 +252,6 @@ void Oracle::use_permits(const Step& step) {
     if (*permit) (*permit)->steps.erase(change(step));
     if (*permit && (*permit)->steps.empty()) permit->reset();
   }
-  for (auto& [pattern, permit] : compatible_) permit.steps.erase(change(step));
   std::erase_if(compatible_, [](const auto& entry) { return entry.second.steps.empty() && !entry.second.all_steps; });
 }
 
@@ -288,12 +287,17 @@ void Oracle::open_gate() {
 
 // "With the gated steps that are waiting or known to be pending, or with all steps."
 void Oracle::declare_compatible(const SetGate& set) {
-  compatible_.erase(set.compatible);
+  const auto earlier = compatible_.extract(set.compatible);
   if (set.compatible_scope == CompatibleScope::kAllSteps) compatible_[set.compatible] = Permit{now_, {}, true};
   if (set.compatible_scope != CompatibleScope::kKnownSteps) return;
   Permit permit = permit_for_waiting();
   for (const auto& [one, stage] : stages_) {
     if (pending(one)) permit.steps.emplace(Direction::kUp, one);
+  }
+  // "Repeating the first form keeps the applied steps."
+  for (const Migration& applied : applied_) {
+    if (!earlier.empty() && earlier.mapped().steps.contains({Direction::kUp, applied}))
+      permit.steps.emplace(Direction::kUp, applied);
   }
   // "If a release is named exactly and ships an applied step, [it] also covers the applied steps that it lacks."
   if (const auto known = releases_.find(ReleaseName{set.compatible}); known != releases_.end() && known->second.exact) {

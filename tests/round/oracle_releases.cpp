@@ -262,7 +262,20 @@ void Oracle::see_history(const Join& join) {
 }
 
 void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
+  const auto matches_exact_set = [&](const std::string& pattern) {
+    return std::ranges::any_of(releases_, [&](const auto& release) {
+      const std::string& name = release.first.value;
+      return release.second.exact &&
+             (pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1)) : name == pattern);
+    });
+  };
   for (std::size_t i = 0; i < steps_done && i < game.plan.steps.size(); ++i) {
+    // "An applied step leaves a declaration, unless it is an up migration and the declaration matches a release with
+    // an exact set."
+    const bool is_up_migration = !game.plan.opaque && game.plan.steps[i].direction == Direction::kUp;
+    for (auto& [pattern, permit] : compatible_) {
+      if (!is_up_migration || !matches_exact_set(pattern)) permit.steps.erase(change(game.plan.steps[i]));
+    }
     use_permits(game.plan.steps[i]);
     completed_.erase(change(game.plan.steps[i]));
     if (game.plan.opaque) continue;

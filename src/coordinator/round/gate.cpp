@@ -7,8 +7,7 @@
 
 #include "base/join.h"
 #include "base/release_name.h"
-#include "base/repeatable.h"
-#include "round/compatibility.h"
+#include "round/declarations.h"
 #include "round/pause.h"
 #include "round/reused_names.h"
 #include "round/step_state.h"
@@ -18,14 +17,10 @@
 namespace syzygy::round {
 namespace {
 
-bool matches(const std::string& pattern, const ReleaseName& release) {
-  if (!pattern.ends_with('*')) return pattern == release.value;
-  return !release.empty() && release.value.starts_with(std::string_view(pattern).substr(0, pattern.size() - 1));
-}
-
 bool is_declared_compatible(const ReleaseGate& gate, const ReleaseName& release, const Step& step) {
   return std::ranges::any_of(gate.compatible, [&](const auto& entry) {
-    return matches(entry.first, release) && (entry.second.all_steps || entry.second.steps.contains(tag_of(step)));
+    return matches_release(entry.first, release) &&
+           (entry.second.all_steps || entry.second.steps.contains(tag_of(step)));
   });
 }
 
@@ -233,16 +228,6 @@ bool use_up(Waiver& waiver, std::span<const Step> applied) {
   return waiver.steps.empty() && !waiver.all_steps;
 }
 
-// A declaration covers the run of a repeatable text that it has let pass, but no later run.
-void carry_over_texts(Waiver& declared, std::span<const Step> applied) {
-  for (const Step& step : applied) {
-    if (repeatable_file(step.id).empty()) continue;
-    const std::string tag = tag_of(key_of_applied_text(step.id));
-    declared.steps.erase(tag);
-    if (declared.steps.contains(tag_of(step))) declared.steps.insert(tag);
-  }
-}
-
 }  // namespace
 
 std::vector<Running> running(const ReleaseGate& gate) {
@@ -408,10 +393,6 @@ std::string tag_of(const Step& step) {
 void end_waivers(ReleaseGate& gate, std::span<const Step> applied) {
   if (gate.opened && use_up(gate.opened->waiver, applied)) gate.opened.reset();
   if (gate.unreported && use_up(*gate.unreported, applied)) gate.unreported.reset();
-  for (auto entry = gate.compatible.begin(); entry != gate.compatible.end();) {
-    carry_over_texts(entry->second, applied);
-    entry = use_up(entry->second, applied) ? gate.compatible.erase(entry) : std::next(entry);
-  }
 }
 
 void retire_release_name(ReleaseGate& gate, const ReleaseName& name) {

@@ -225,6 +225,15 @@ class GateChange {
     }
   }
 
+  // A pattern that is declared again for the next migration still needs the previous ones.
+  void keep_applied_steps(const Waiver& earlier, Waiver& declared) const {
+    for (const auto& [key, entry] : record_.catalog->steps) {
+      const bool is_text = !repeatable_file(key.id).empty();
+      const std::string tag = tag_of(is_text ? key_of_applied_text(key.id) : key);
+      if ((entry.applied || is_text) && earlier.steps.contains(tag)) declared.steps.insert(tag);
+    }
+  }
+
   // Adds to an earlier declaration.
   void set_compatible_with_applied() {
     Waiver& declared = gate_.compatible.try_emplace(set_.compatible, waiver({})).first->second;
@@ -241,7 +250,7 @@ class GateChange {
 
   void set_compatible() {
     if (set_.compatible_scope == CompatibleScope::kAppliedSteps) return set_compatible_with_applied();
-    gate_.compatible.erase(set_.compatible);
+    const auto earlier = gate_.compatible.extract(set_.compatible);
     if (set_.compatible_scope == CompatibleScope::kNone) {
       return note("release " + set_.compatible + " is no longer declared compatible");
     }
@@ -265,6 +274,7 @@ class GateChange {
         entry.removed_at = release->registered_at;
       }
     }
+    if (!earlier.empty() && !declared.all_steps) keep_applied_steps(earlier.mapped(), declared);
     if (shares_history && !declared.all_steps) cover_applied_texts(declared, release);
     record_.catalog.assign(std::move(catalog));
     note("release " + set_.compatible + " is declared compatible with " +

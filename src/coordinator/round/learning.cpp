@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "round/declarations.h"
 #include "round/failures.h"
 #include "round/format.h"
 #include "round/gate.h"
@@ -105,6 +106,7 @@ void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
   Record& record = draft.record;
   const std::span<const Step> steps = std::span(round.plan.steps).first(done);
   end_waivers(record.gate, steps);
+  update_declarations(record, round.plan, steps);
   for (const Step& step : steps) record.annex.decided.erase(tag_of(step));
   update_failures(record, round, steps);
   if (round.plan.opaque) return;

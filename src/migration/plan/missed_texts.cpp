@@ -48,4 +48,31 @@ std::vector<std::size_t> missed_texts(const std::vector<Migration>& directory, c
   return missed;
 }
 
+std::set<std::string> files_with_overtaken_text(const std::vector<Migration>& directory, const TextHistory& history) {
+  std::map<StepId, std::size_t> last_runs;
+  std::map<std::string_view, std::size_t> latest_rows;
+  for (std::size_t at = 0; at < history.rows.size(); ++at) {
+    last_runs[history.rows[at].id] = at;
+    latest_rows[repeatable_file(history.rows[at].id)] = at;
+  }
+  std::map<std::string_view, std::size_t> overtaken_at;  // the position of the latest such deployment
+  for (const TextDeployment& deployment : history.deployments) {
+    for (const auto& [text, use] : deployment.texts) {
+      const std::string_view file = repeatable_file(text);
+      if (use != TextUse::kSkipped && !last_runs.contains(text) && latest_rows[file] >= deployment.position)
+        overtaken_at[file] = deployment.position;
+    }
+  }
+  std::set<std::string> files;
+  for (const Migration& file : directory) {
+    const auto overtaken = overtaken_at.find(repeatable_file(file.id));
+    if (overtaken == overtaken_at.end()) continue;
+    const auto own = last_runs.find(file.id);
+    const bool is_older =
+        own != last_runs.end() ? own->second < overtaken->second : history.replaced_by_flyway.contains(file.id);
+    if (is_older) files.emplace(overtaken->first);
+  }
+  return files;
+}
+
 }  // namespace syzygy::migration

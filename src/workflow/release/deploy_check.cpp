@@ -7,6 +7,7 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "base/repeatable.h"
+#include "migration/plan/missed_texts.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/release/compatibility.h"
 #include "workflow/release/recent_ids.h"
@@ -32,6 +33,15 @@ std::string absent_files_text(const ReleaseReader& reader) {
   if (absent.empty()) return "";
   return ". Not checked: the post-deploy text of " + escape_controls(join_text(absent, ", ")) +
          ", because this release has no such file";
+}
+
+// A refusal could stop the running release: the edit may be its hotfix, after a canary with that text was rolled back.
+std::string overtaken_files_text(const ReleaseReader& reader) {
+  const std::set<std::string> files = migration::files_with_overtaken_text(reader.directory(), reader.texts());
+  if (files.empty()) return "";
+  return ". Not checked: " + escape_controls(join_text(files, ", ")) +
+         ", where an edit overtook a pending post-deploy text and may contain its removals. Compare the applied text "
+         "with this release's";
 }
 
 DeployAnswer unknown_answer(v1::Compatibility::Kind kind, std::string why) {
@@ -111,7 +121,7 @@ Attempt<DeployAnswer> can_deploy_directory(const Context& context, const Connect
   DeployAnswer answer{verdict, compatibility_text(context.config, verdict)};
   if (!is_safe(answer)) return answer;
   if (found->plan_error) return unplanned(*found->plan_error);
-  answer.message += absent_files_text(reader);
+  answer.message += absent_files_text(reader) + overtaken_files_text(reader);
   return answer;
 }
 

@@ -59,9 +59,9 @@ Result<Outstanding> HistoryReader::outstanding() {
   if (auto refusal = applier::refuses_unadopted(snapshot, history::known_steps(directory_), options_.command_flags))
     return std::unexpected(*refusal);
   std::vector<migration::AppliedStep> applied = applied_steps_for(directory_, snapshot, target);
-  const auto texts = SYZYGY_TRY(accept_superseded_texts(directory_, snapshot, target, applied));
+  texts_ = SYZYGY_TRY(accept_superseded_texts(directory_, snapshot, target, applied));
   history_ = std::move(applied);
-  to_compare_ = read_to_compare(target, texts);
+  to_compare_ = read_to_compare(target);
   migration::PlanRequest request = request_;
   request.first_deployment = snapshot.first_deployment;
   request.server_version = snapshot.server_version;
@@ -69,13 +69,12 @@ Result<Outstanding> HistoryReader::outstanding() {
   return outstanding_in(plan);
 }
 
-std::optional<ComparedHistory> HistoryReader::read_to_compare(applier::Target& target,
-                                                              const migration::TextHistory& texts) const {
+std::optional<ComparedHistory> HistoryReader::read_to_compare(applier::Target& target) const {
   auto applied = applied_list_of(migration::with_implied_steps(directory_, with_backfills_as_pre_deploy(target)));
   if (!applied) return std::nullopt;
   ComparedHistory compared{std::move(*applied)};
-  for (const std::size_t row : migration::missed_texts(directory_, texts))
-    list_missed_text(texts.rows[row].id, row, compared.applied);
+  for (const std::size_t row : migration::missed_texts(directory_, texts_))
+    list_missed_text(texts_.rows[row].id, row, compared.applied);
   const std::string& release = context_.config.release;
   const auto manifest = manifest_of(directory_);
   if (release.empty() || !manifest || lacked_steps(*manifest, compared.applied).empty()) return compared;

@@ -34,10 +34,11 @@ class HistoryReader {
   // The same for a check of compatibility; nullopt if it is too long to list. Each backfill is pre-deploy: it only
   // changes rows, so a release can run without it. REQUIRES: history().
   [[nodiscard]] const std::optional<ComparedHistory>& history_to_compare() const { return to_compare_; }
+  // As accept_superseded_texts() last returned it.
+  [[nodiscard]] const migration::TextHistory& texts() const { return texts_; }
 
  private:
-  [[nodiscard]] std::optional<ComparedHistory> read_to_compare(applier::Target& target,
-                                                               const migration::TextHistory& texts) const;
+  [[nodiscard]] std::optional<ComparedHistory> read_to_compare(applier::Target& target) const;
   [[nodiscard]] std::vector<migration::AppliedStep> with_backfills_as_pre_deploy(applier::Target& target) const;
 
   const Context& context_;
@@ -45,6 +46,7 @@ class HistoryReader {
   migration::PlanRequest request_;
   const db::TargetOptions options_;
   std::optional<std::vector<migration::AppliedStep>> history_;
+  migration::TextHistory texts_;
   std::optional<ComparedHistory> to_compare_;
 };
 
@@ -69,6 +71,7 @@ class ReleaseReader {
   [[nodiscard]] const std::vector<migration::Migration>& directory() const { return directory_; }
   // REQUIRES: read_database() has succeeded.
   [[nodiscard]] const std::vector<migration::AppliedStep>& applied() const { return *database_.history(); }
+  [[nodiscard]] const migration::TextHistory& texts() const { return database_.texts(); }
 
  private:
   std::vector<migration::Migration> directory_;

@@ -88,6 +88,29 @@ class RollbackAnswers(unittest.TestCase):
             self.migrate(release)
         self.assertRegex(self.project.run(self.v1, CAN_DEPLOY).out, "Not checked: .*R__taxes")
 
+    def test_a_text_that_an_edit_overtook_is_named_as_unchecked(self) -> None:
+        v2, v3 = self.project.release(fees=LATE), self.project.release(fees=2)
+        for release in (self.v1, v2):
+            self.project.deploy(release)
+        self.assertNotIn("Not checked", self.project.run(self.v1, CAN_DEPLOY).out)
+        self.project.deploy(v3)
+        self.assertIn("Not checked: R__fees", self.project.run(self.v1, CAN_DEPLOY).out)
+        for release in (v2, v3):
+            self.assertNotIn("Not checked", self.project.run(release, CAN_DEPLOY).out)
+
+    def test_a_release_is_accepted_after_the_drops_that_its_declaration_let_pass(self) -> None:
+        self.migrate(self.v1)
+        for last in (2, 3, 4):
+            release = self.project.release()
+            for version in range(2, last + 1):
+                self.write(release, f"V{version}__drop.sql", "-- syzygy:stage post_deploy\nDROP TABLE IF EXISTS t1;")
+            self.migrate(release, "--pre-deploy")
+            is_declared = last < 4
+            if is_declared:
+                self.project.run(self.v1, "presence compatible v1* --reason unused")
+            self.migrate(release, "--post-deploy")
+            self.project.run(self.v1, CAN_DEPLOY, code=0 if is_declared else 65)
+
     def test_more_files_than_recent_ids(self) -> None:
         old = self.project.release(**{f"view{number}": 1 for number in range(260)})
         new = self.project.release(old, view0=2)
