@@ -30,7 +30,7 @@ TEST(Diagnostic, PrintsItsPartsInOrder) {
             "[change-type]\n"
             "  12 | ALTER TABLE items ALTER price TYPE int\n"
             "  Does new code work with the old type?\n"
-            "  fix: if so: syzygy split 'my migrations/2.sql' --stage post_deploy\n"
+            "  fix: if so:\n      syzygy split 'my migrations/2.sql' --stage post_deploy\n"
             "  or: write instead:\n      SELECT 1;\n      SELECT 2;\n"
             "  A note.");
 }
@@ -38,7 +38,7 @@ TEST(Diagnostic, PrintsItsPartsInOrder) {
 TEST(Diagnostic, WrapsProseButNoCommand) {
   const std::string text = describe(sample_question(), {.columns = 40, .numbered = true});
   EXPECT_LE(text.find('\n'), 40U);
-  EXPECT_THAT(text, HasSubstr("\n  1) if so: syzygy split 'my migrations/2.sql' --stage post_deploy\n  2) "));
+  EXPECT_THAT(text, HasSubstr("\n  1) if so:\n      syzygy split 'my migrations/2.sql' --stage post_deploy\n  2) "));
 }
 
 TEST(Diagnostic, SurvivesInAnError) {

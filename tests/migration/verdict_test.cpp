@@ -437,9 +437,9 @@ TEST(Verdict, OnlyAnIgnoreCommentWaivesABreak) {
 TEST(Verdict, SaysWhereItIsAndWhatToDo) {
   const ReleaseVerdict verdict = verdict_on({kFill, std::string("\n") + kRename});
   EXPECT_EQ(verdict.answer(), ReleaseAnswer::kBreaksRelease);
-  EXPECT_THAT(
-      describe(diagnostic_of(verdict.objections.at(0))),
-      AllOf(HasSubstr("that suit both releases: syzygy split 102.sql\n"), HasSubstr("-- syzygy:stage pre_deploy")));
+  EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(0))),
+              AllOf(HasSubstr("that suit both releases:\n      syzygy split 102.sql\n"),
+                    HasSubstr("-- syzygy:stage pre_deploy")));
   EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(1))),
               AllOf(HasSubstr("103.sql:2:"), HasSubstr("fix: syzygy split 103.sql --bridge-renames"),
                     HasSubstr("  2 | ALTER TABLE users RENAME COLUMN fax TO telefax")));
