@@ -7,6 +7,7 @@ from decimal import Decimal
 
 import psycopg
 
+from ..support.diagnostics import unwrapped
 from ..support.processes import BOUND
 from ..support.site import syzygy
 from ..support.split import FILL, ITEMS, LATE, REFUSED, RENAME, ROWS, SET_NOT_NULL, STEP_FAILED, WIDEN, SplitFilesTest
@@ -62,7 +63,7 @@ class TypeChangeTest(ContractTest):
         self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", "--stage", "pre_deploy", base=PRICES)
 
     def test_the_alternative_in_the_question_works(self):
-        question = self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES)
+        question = unwrapped(self.refusal("ALTER TABLE items ALTER price TYPE bigint USING price * 100;", base=PRICES))
         self.pre_deploy(
             question.split("replace the statement with: ")[1].splitlines()[0], "--reverse", "price = price_new / 100.0", base=PRICES
         )

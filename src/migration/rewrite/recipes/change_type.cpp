@@ -73,8 +73,8 @@ Fix new_column_fix(const Context& context, const Action& action) {
   if (const auto sql = new_column_sql(context, action))
     return model_fix(advice + "Before you split again, replace the statement with", *sql);
   return model_fix(advice +
-                   "Add the new column, and fill it with an UPDATE. Then give it the default, NOT NULL, indexes "
-                   "and constraints of the old column, and drop that one");
+                   "Add the new column and an UPDATE that copies the values. Then repeat the old column's default, NOT "
+                   "NULL, indexes and constraints for the new one, and drop the old column");
 }
 
 std::string converted_copy_of(const Action& action) { return made_name({action.part, "syzygy_new"}); }

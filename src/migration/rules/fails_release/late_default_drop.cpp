@@ -8,8 +8,10 @@ namespace {
 void check_late_default_drop(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::DropDefault>() || action.object.kind != ObjectKind::kTable) return;
   const KnownColumn* column = subject.schema.column(action.object, action.part);
-  if (column == nullptr || !column->has_default || column->generated) return;
-  if (subject.is_of_release(column->since) || subject.is_of_release(column->default_since)) return;
+  if (column == nullptr || column->generated || (!column->has_default && !column->took_default)) return;
+  // The copy that split has swapped in is new, but has the default of the old column.
+  const bool is_new = subject.is_of_release(column->since) && !column->took_default;
+  if (is_new || subject.is_of_release(column->default_since)) return;
   report.add({.message = "drops the default of " + part_of(action) +
                          " after the deployment: the rows that new code inserts without it until then keep the old "
                          "default instead of NULL",

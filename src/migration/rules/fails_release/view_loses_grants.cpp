@@ -55,7 +55,6 @@ const Rule kViewLosesGrants{
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Does the application work without the privileges that were granted on {object}?",
                .instead = "repeat the GRANT in the same transaction",
-               .only_check_stops = true,
                .if_no = "if any role still needs those privileges",
                .if_yes = "if no role needs those privileges, create the view without them"},
     .tables = Tables::kAny,

@@ -1,5 +1,6 @@
 #include "migration/rules/verdict/waivers.h"
 
+#include "migration/rules/rules.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
@@ -33,6 +34,7 @@ bool is_question(const Finding& finding) {
 }
 
 bool is_answered_by_stage(const Finding& finding) {
+  if (finding.rule == &kViewLosesGrants) return false;  // new code lacks those privileges too
   return is_question(finding) && finding.rule->consequence != Consequence::kLosesData &&
          !finding.rule->ruling.only_check_stops;
 }
