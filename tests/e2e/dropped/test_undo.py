@@ -16,6 +16,9 @@ CREATE TABLE notes (id serial PRIMARY KEY, tenant int, team text, FOREIGN KEY (t
 CREATE TABLE bills (id serial PRIMARY KEY, tenant int, team text, FOREIGN KEY (tenant, team) REFERENCES teams ON DELETE SET NULL (team));
 CREATE TABLE stars (note bigint REFERENCES notes ON DELETE CASCADE);
 INSERT INTO notes (tenant, team) TABLE teams; INSERT INTO bills (tenant, team) TABLE teams; INSERT INTO stars SELECT id FROM notes;"""
+MEMBERS = """CREATE TABLE clubs (id int PRIMARY KEY); INSERT INTO clubs VALUES (1), (2), (3);
+CREATE TABLE members (club int REFERENCES clubs ON UPDATE CASCADE, name text, role text, PRIMARY KEY (club, name));
+INSERT INTO members VALUES (1, 'ann', 'admin'), (3, 'bob', 'admin');"""
 OWN_OBJECTS = """SELECT relname FROM pg_class WHERE relnamespace = 'syzygy_dropped'::regnamespace
 UNION ALL SELECT proname FROM pg_proc WHERE pronamespace = 'syzygy_dropped'::regnamespace"""
 
@@ -71,6 +74,43 @@ class Undo(DroppedTest):
         self.sql("DELETE FROM users WHERE id = 1")
         self.assertEqual(self.outcomes(), {"users restored": 1, "users row_gone": 1})
         self.assertEqual(self.faxes(), [(1, "111"), (3, "333")])
+
+    def test_a_new_row_at_the_old_key_is_not_taken_for_the_result_of_a_cascade(self):
+        self.release(MEMBERS, "UPDATE members SET club = 2, role = 'guest' WHERE club = 1; UPDATE clubs SET id = 4 WHERE id = 3;")
+        self.sql("INSERT INTO clubs VALUES (3); INSERT INTO members VALUES (1, 'ann', 'guest'), (3, 'bob', 'guest')")
+        before = self.rows("members")
+        self.assertEqual(
+            self.outcomes(code=REFUSED),
+            {"clubs rejected constraint clubs_pkey": 1, "members rejected constraint members_pkey": 1, "members parent_skipped": 1},
+        )
+        self.assertEqual(self.rows("members"), before)
+
+    def test_a_row_is_found_after_the_cascade_of_an_earlier_restore(self):
+        self.release(MEMBERS, "UPDATE clubs SET id = 4 WHERE id = 3; UPDATE members SET role = 'guest' WHERE club = 4;")
+        self.sql("UPDATE members SET role = 'later' WHERE club = 4")
+        self.assertEqual(self.outcomes(), {"clubs restored": 1, "members written_later": 1})
+        self.sql("UPDATE members SET role = 'guest' WHERE club = 3")
+        self.assertEqual(self.outcomes(), {"members restored": 1})
+
+    def test_a_later_reference_is_not_cleared(self):
+        self.release(
+            """CREATE TABLE codes (id int PRIMARY KEY, code varchar(9) UNIQUE); INSERT INTO codes VALUES (1, 'a'), (2, NULL), (3, 'c');
+            CREATE TABLE uses (cleared text REFERENCES codes (code) ON UPDATE SET NULL, follows text REFERENCES codes (code) ON UPDATE CASCADE);""",
+            "UPDATE codes SET code = id;",
+        )
+        self.sql("INSERT INTO uses VALUES ('1', '2'), ('1', '3')")
+        for flags in (["--dry-run"], []):
+            self.assertEqual(self.outcomes(*flags), {"codes referenced": 2, "codes restored": 1})
+        self.assertEqual(self.rows("uses"), [("1", "2"), ("1", "c")])
+
+    def test_an_unrelated_row_in_another_partition_is_not_taken_for_a_moved_one(self):
+        self.release(
+            """CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY LIST (id); CREATE TABLE low PARTITION OF t FOR VALUES IN (1, 2);
+            CREATE TABLE high PARTITION OF t DEFAULT; INSERT INTO t VALUES (1, 'moved'), (2, 'deleted');""",
+            "UPDATE t SET id = 8 WHERE id = 1; DELETE FROM t WHERE id = 2; INSERT INTO t VALUES (9, 'new');",
+        )
+        self.outcomes()
+        self.assertEqual(self.rows("t"), [(1, "moved"), (2, "deleted"), (9, "new")])
 
     def test_rows_that_violate_a_constraint_are_skipped_alone(self):
         self.release(

@@ -57,13 +57,15 @@ begin
 
     begin
       insert into {work}_outcomes select judged, job, judged_as from unnest(chunk_jobs) job, {work}_judge(chunk, job);
+      -- No cascade has moved the child of a skipped parent, so a row at its old key is another one.
       if has_needs then
         with recursive orphans (id) as (
           select id from {work}_needs where id = any (chunk) and is_parent
             and (select outcome from {work}_outcomes parent where parent.id = needed) not in {returned}
           union select child.id from orphans cross join lateral (select id from {work}_needs where needed = orphans.id and is_parent offset 0) child
           where exists (select from {work}_outcomes in_chunk where in_chunk.id = child.id offset 0))
-        update {work}_outcomes set outcome = 'parent_skipped' where id = any (array(table orphans)) and outcome in ('restored', 'partial');
+        update {work}_outcomes set outcome = 'parent_skipped' where id = any (array(table orphans))
+          and (outcome in ('restored', 'partial') or outcome = 'already_back' and job in (select job from {work}_jobs where key_follows_parent));
       end if;
       select array_agg(id), array_agg(distinct job) into due, due_jobs from {work}_outcomes where id = any (chunk) and outcome in ('restored', 'partial');
       if due is not null then

@@ -2,6 +2,7 @@
 --
 -- Creates _forms, with each layout that a table had during the migration, and _nets. There, `before` and `after` map the numbers of the
 -- key's columns and of the changed columns to their text. A deleted row has all of its columns, and no `after`.
+-- _cascaded has the old values of each column that ON UPDATE CASCADE may bring back.
 -- The result is whether an earlier restore has returned rows.
 declare
   request jsonb := current_setting('syzygy.request');
@@ -17,6 +18,15 @@ begin
   end loop;
   analyze {work}_settled;
 
+  -- A partition numbers its columns differently from the root, which is the table that was logged.
+  create unlogged table {work}_cascades as
+  select distinct conrelid as child, child_number, logged.attrelid as parent, logged.attnum::text as parent_number
+  from pg_constraint cross join unnest(conkey, confkey) pair (child_number, referenced_number)
+    join pg_attribute referenced on referenced.attrelid = confrelid and referenced.attnum = referenced_number
+    join pg_attribute logged on logged.attrelid in (confrelid, pg_partition_root(confrelid)::oid) and logged.attname = referenced.attname
+  where confupdtype = 'c' and conparentid = 0;
+  analyze {work}_cascades;
+
   create unlogged table {work}_entries as
   select id, xact, relation, part, depth, op, outcome as earlier, case when op = 'L' then cells[1]::jsonb end as layout, before, after
   from (select (chunk.log << 48) + change.n as id, change.* from {chunks} chunk cross join lateral ({logged changes}) change offset 0) entry
@@ -25,8 +35,19 @@ begin
       select case when op <> 'I' then jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) end,
         case when op <> 'D' then jsonb_object(array_agg(cells[i]), array_agg(cells[i + 2])) end
       from (select generate_series(1, cardinality(cells) - 2, 3)) triples (i)) sides (before, after)
-  where outcome is null or outcome not in {returned} or request ->> 'mode' = 'export';
+  where outcome is null or outcome not in {returned} or request ->> 'mode' = 'export'
+    or op = 'U' and relation in (select parent from {work}_cascades);
   analyze {work}_entries (id, relation, op);
+
+  -- This includes the parents that an earlier restore has returned.
+  create unlogged table {work}_cascaded as
+  select child, child_number, value from {work}_cascades join (
+    select distinct parent, parent_number, before ->> parent_number as value
+    from {work}_entries join (select distinct parent, parent_number from {work}_cascades) referenced on parent = relation
+    where op = 'U' and before -> parent_number <> after -> parent_number) changed using (parent, parent_number);
+  create index on {work}_cascaded using hash (value);
+  analyze {work}_cascaded;
+  delete from {work}_entries where earlier in {returned} and request ->> 'mode' <> 'export';
 
   create unlogged table {work}_periods as
   select relation, layout, id as first_id, lead(id, 1, 1::bigint << 62) over (partition by relation order by id) as end_id
@@ -66,15 +87,17 @@ begin
       on period.relation = entry.relation and entry.id > first_id and entry.id < end_id
   where op <> 'L';
 
-  -- Links each entry to the previous one of its row. A move to another partition is logged as a DELETE and an INSERT.
+  -- Links each entry to the previous one of its row. A move to another partition is logged as a DELETE and an INSERT. They count as
+  -- one row if they share a part of the key or, if that has only one column, half of the other values.
   create unlogged table {work}_links as
   select id, previous from (
-    select id, op, new_key, key_width, lag(id) over log as previous, lag(old_key) over log as previous_key,
+    select id, op, after, new_key, key_width, lag(id) over log as previous, lag(before) over log as deleted,
       lag(op) over log = 'D' and lag(xact) over log = xact and lag(part) over log <> part as follows_delete,
       lag(op, 2) over log = 'D' and lead(op) over log = 'I' as is_between_statements
     from {work}_events where part <> relation window log as (partition by relation, earlier, depth order by id)) entry
   where op = 'I' and follows_delete and is_between_statements is not true
-    and (key_width = 1 or exists (select from jsonb_each(new_key) cell where previous_key -> cell.key = cell.value));
+    and (exists (select from jsonb_each(new_key) cell where deleted -> cell.key = cell.value)
+      or key_width = 1 and (select 2 * count(*) filter (where deleted -> cell.key = cell.value) >= count(*) - 1 from jsonb_each(after) cell));
   analyze {work}_links;
 
   -- Most rows have one entry, and need none of the sorting below.
@@ -149,5 +172,5 @@ begin
 
   perform set_config('syzygy.result', exists (select from {work}_settled where outcome in {returned})::text, true);
   drop view {work}_events;
-  drop table {work}_settled, {work}_entries, {work}_periods, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
+  drop table {work}_settled, {work}_cascades, {work}_entries, {work}_periods, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
 end

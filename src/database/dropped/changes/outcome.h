@@ -23,6 +23,7 @@ inline constexpr std::array kRowOutcomes{
     RowOutcome{"row_gone", false, "skipped: deleted since, or changed in a column that identifies the row"},
     RowOutcome{"key_reused", false, "skipped: another row has the key now"},
     RowOutcome{"parent_skipped", false, "skipped: a foreign key refers to a skipped row"},
+    RowOutcome{"referenced", false, "skipped: the old value would clear another row's foreign key"},
     RowOutcome{"rejected", false, "skipped: rejected by the server"},
     RowOutcome{"column_changed", false, "skipped: a column was retyped, replaced or dropped"},
     RowOutcome{"table_dropped", false, "skipped: the table was dropped"},

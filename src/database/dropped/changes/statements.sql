@@ -27,7 +27,9 @@ begin
        join pg_operator on pg_operator.oid = amopopr
      where has_key and indrelid = relation and indisunique and indisvalid and not indisexclusion and indpred is null and indkey[place] = attnum
        and indkey[0:indnkeyatts - 1]::text[] <@ identity limit 1) as key_operator,
-    exists (select from pg_constraint where conrelid = relation and confupdtype = 'c' and attnum = any (conkey)) as follows_parent
+    case when (relation, attnum) in (select distinct child, child_number from {work}_cascaded) then
+      format('exists (select from {work}_cascaded where child = %L and child_number = %s and value = net.before ->> %2$L offset 0)', relation, attnum)
+    end as follows_parent
   from {work}_forms cross join unnest(identity || others) number
     join pg_attribute on attrelid = relation and attnum = number::int and not attisdropped
     cross join lateral (
@@ -42,13 +44,14 @@ begin
   where target is not null and number <> all (retyped);
 
   -- `sought` is a subquery for the key of `net`, and `is_found` a condition on it and `live`. ON UPDATE CASCADE may have given a row its old
-  -- key already. Without an index, order.sql finds the rows beforehand.
+  -- key already; otherwise, a row with that key is another one. Without an index, order.sql finds the rows beforehand.
   create unlogged table {work}_jobs as
-  select job, form, is_deleted, row_count, is_indexed, key_follows_parent, {definition} as definition,
+  select job, form, is_deleted, row_count, is_indexed, any_follows_parent is not null as key_follows_parent, {definition} as definition,
     case when not is_indexed then '(select * from {work}_places place where place.id = net.id)'
       when is_deleted then '(select net.before as cells)'
-      when key_follows_parent then format('(select case when exists (select from (select net.before as cells) sought, %s live where %s)
-        then net.before else net.after end as cells offset 0)', target_rows, by_key)
+      when any_follows_parent is not null then format('(select case
+        when (%s) and exists (select from (select net.before as cells) sought, %s live where %s)
+        then net.before else net.after end as cells offset 0)', any_follows_parent, target_rows, by_key)
       else '(select net.after as cells)' end as sought,
     case when is_indexed then by_key else 'live.ctid = sought.place and live.tableoid = sought.part and ' || by_text end as is_found,
     format('net.job = %s and %s', job, case when is_real then 'net.id = any ($1)' else 'net.verdict is null' end) as is_chosen,
@@ -56,30 +59,52 @@ begin
   from (select job, form, job % 2 = 1 as is_deleted, count(*) filter (where verdict is null) as row_count from {work}_nets group by job, form) counted
     join {work}_forms using (form)
     cross join lateral (
-      select bool_and(key_operator is not null), bool_or(follows_parent and is_written),
+      select bool_and(key_operator is not null), string_agg(is_changed || ' and ' || follows_parent, ' or ') filter (where is_written),
         string_agg(format('live.%s::%s %s (sought.cells ->> %L)::%2$s', name, format_type(bare_type, -1), key_operator, number), ' and '),
         string_agg(format('%s is not distinct from sought.cells ->> %L', live_text, number), ' and ')
-      from {work}_columns col where col.form = counted.form and identifies) key (is_indexed, key_follows_parent, by_key, by_text);
+      from {work}_columns col where col.form = counted.form and identifies) key (is_indexed, any_follows_parent, by_key, by_text);
+
+  -- A condition on `net` and `live`: the update would erase a reference to the row, by ON UPDATE SET NULL or SET DEFAULT, or by cascading NULL.
+  create unlogged table {work}_references as
+  select form, string_agg(condition, ' or ') as clears_reference from (
+    select form, format('(%s) and exists (select from %s child where %s)',
+        string_agg(format('%s and %s and (%L or net.before ->> %L is null)', is_changed, holds_new, confupdtype <> 'c', number), ' or '),
+        conrelid::regclass,
+        string_agg(format('live.%I operator(%s.%s) child.%I', parent.attname, oprnamespace::regnamespace, oprname, child.attname), ' and ')) as condition
+    from {work}_forms join pg_constraint on confrelid = relation and confupdtype in ('n', 'd', 'c') and conparentid = 0
+      cross join unnest(conkey, confkey, conpfeqop) pair (child_number, parent_number, equality)
+      join pg_attribute child on child.attrelid = conrelid and child.attnum = child_number
+      join pg_attribute parent on parent.attrelid = confrelid and parent.attnum = parent_number
+      join pg_operator on pg_operator.oid = equality
+      join {work}_columns col using (form)
+    where col.attname = parent.attname
+    group by form, pg_constraint.oid having bool_or(is_written and (confupdtype <> 'c' or not parent.attnotnull))) foreign_keys
+  group by form;
 
   -- `judgement` returns each row's ID and outcome. `change` is for a WITH query named job_N. `comparison` reads that, and returns the ID of
-  -- each row that was written, and whether it equals the copy.
+  -- each row that was written, and whether it equals the copy. `change` looks for references again, because `judgement` does not see one
+  -- that was committed while it waited for the row's lock.
   update {work}_jobs jobs set (judgement, change, comparison) = (
     select format($$select net.id, case when state.is_due is null then 'row_gone'
-          when not state.is_newer then case when state.is_due then 'restored' else 'already_back' end
-          when state.is_due and %L then 'partial' else 'written_later' end
+          when state.is_newer and not (state.is_due and %L) then 'written_later'
+          when state.is_referenced then 'referenced'
+          when state.is_newer then 'partial' when state.is_due then 'restored' else 'already_back' end
         from {work}_nets net left join lateral (
-          select (%s) is true, (%s) is true from %s sought, %s live where %s %s) state (is_due, is_newer) on true where %s$$,
+          select (%s) is true, (%s) is true, %s from %s sought, %s live where %s %s) state (is_due, is_newer, is_referenced) on true where %s$$,
         request ->> 'partial', coalesce(string_agg(format('%s and %s', is_changed, holds_new), ' or '), 'false'),
         coalesce(string_agg(format('%s and not (%s or %s)', is_changed, holds_new, holds_old), ' or '), 'false'),
-        sought, target_rows, is_found, case when is_real then 'for no key update of live' end, is_chosen),
+        coalesce(clears_reference, 'false'), sought, target_rows, is_found,
+        case when not is_real then '' when clears_reference is null then 'for no key update of live' else 'for update of live' end, is_chosen),
       'update ' || target_rows || ' live set '
         || string_agg(format('%s = case when %s and %s then %s else live.%1$s end', name, is_changed, holds_new, old_value), ', ')
         || format(' from {work}_nets net, lateral %s sought where %s and %s returning net.id, (%s) as is_effective, (%s) is not true as is_equal',
-          sought, is_chosen, is_found, string_agg(format('%s and %s', is_changed, holds_old), ' or '),
+          sought, is_chosen, concat(is_found, ' and (' || clears_reference || ') is not true'),
+          string_agg(format('%s and %s', is_changed, holds_old), ' or '),
           string_agg(format('%s and not (%s)', is_changed, holds_old), ' or ')),
       format('select id, is_equal from job_%s where is_effective', job)
     from {work}_columns col where col.form = jobs.form and is_written)
-  from {work}_forms forms where forms.form = jobs.form and row_count > 0 and not is_deleted;
+  from {work}_forms forms left join {work}_references using (form) where forms.form = jobs.form and row_count > 0 and not is_deleted;
+  drop table {work}_references;
 
   -- A column that was added since gets the value that it gave the other rows. Django drops its default at once.
   update {work}_jobs jobs set (judgement, change, comparison) = (
