@@ -155,9 +155,9 @@ class Dialogue {
 
 Exit split_only(const Context& context, const SplitArgs& args) {
   Dialogue dialogue(context, args);
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     const auto split = SYZYGY_TRY(split_files(context, args, dialogue.answers()));
-    advise_init(context, split.refusals);
+    if (is_first) advise_init(context, split.refusals);
     const bool is_answered = SYZYGY_TRY(dialogue.answer_one(split.refusals));
     if (is_answered) continue;
     for (const workflow::CheckProblem& refusal : split.refusals)
