@@ -7,6 +7,7 @@ import argparse
 import multiprocessing
 import os
 import sys
+from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 
 from . import planted, report, results
@@ -44,12 +45,13 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def run_all(jobs: list[Job], at_once: int) -> list[results.Result | None]:
+def run_all(jobs: list[Job], at_once: int) -> Iterator[results.Result | None]:
     if at_once == 1:
-        return [job.run() for job in jobs]
+        yield from map(Job.run, jobs)
+        return
     # A forked worker would skip the atexit handlers, which remove its files.
     with ProcessPoolExecutor(at_once, multiprocessing.get_context("spawn")) as processes:
-        return list(processes.map(Job.run, jobs))
+        yield from processes.map(Job.run, jobs)
 
 
 def main() -> int:
@@ -61,13 +63,13 @@ def main() -> int:
         for framework in arguments.frameworks
         if mode != "planted" or framework == planted.FRAMEWORK
     ]
-    outcomes = list(zip(jobs, run_all(jobs, arguments.jobs), strict=True))
-    if arguments.record:
-        for job, result in outcomes:
-            if result:
-                results.record(job.framework, job.mode, {"commit": commit, "seed": job.seed, "cores": os.cpu_count(), **result})
-        if all(result for _, result in outcomes):
-            report.PAGE.write_text(report.page())
+    outcomes = []
+    for job, result in zip(jobs, run_all(jobs, arguments.jobs), strict=True):
+        outcomes.append((job, result))
+        if arguments.record and result:
+            results.record(job.framework, job.mode, {"commit": commit, "seed": job.seed, "cores": os.cpu_count(), **result})
+    if arguments.record and all(result for _, result in outcomes):
+        report.PAGE.write_text(report.page())
 
     selection = f" --changes {' '.join(arguments.changes)}" if arguments.changes else ""
     failures = [(job, failure) for job, result in outcomes if (failure := job.failure(result))]

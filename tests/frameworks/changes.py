@@ -105,7 +105,7 @@ def _default() -> Change:
 
 def _enum_value() -> Change:
     migration = Migration(AddLabel("users", "role", "guest"))
-    knows_it = Release([migration], [EditModel("users", "role", {"choices": _ROLES})], ["ignore new-enum-value"])
+    knows_it = Release([migration], [EditModel("users", "role", {"choices": _ROLES})], answers=["ignore new-enum-value"])
     writes_it = Release(code=[EditModel("users", "role", {"choices": ()})])
     detour = Detour("Two releases", "new-enum-value", [knows_it, writes_it])
     return Change("enum-value", "Add an enum value", "user", [Release([migration])], detour)

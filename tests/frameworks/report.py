@@ -23,7 +23,7 @@ _ACCEPTED = {
 
 
 def page() -> str:
-    staged, control, faults = map(recorded, MODES)
+    staged, faults, control = map(recorded, MODES)
     sections = [
         textwrap.fill(_headline(staged, control), _WIDTH, break_on_hyphens=False),
         _totals(staged),

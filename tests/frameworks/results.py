@@ -7,7 +7,7 @@ from typing import Any
 
 from .projects import PROJECTS
 
-MODES = ("syzygy", "control", "planted")
+MODES = ("syzygy", "planted", "control")
 _DIRECTORY = Path(__file__).with_name("results")
 
 Result = dict[str, Any]
