@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "round/codec.h"
 #include "round/compatibility.h"
+#include "round/gate.h"
 #include "round/step.h"
 #include "round/view.h"
 
@@ -275,6 +276,16 @@ TEST_F(Releases, AHistoryWithoutChecksumsAddsNothingToABallot) {
     send(join);
   }
   EXPECT_EQ(record_.ballots.at(PartyName{"eu"}).since.size(), 1u);
+}
+
+TEST_F(Releases, ADeclarationThatIsSpentMakesRoomAtTheLimit) {
+  for (int i = 0; i < 64; ++i) declare_compatible("report-" + std::to_string(i), CompatibleScope::kAllSteps);
+  Waiver& spent = record_.gate.compatible.at("report-7");
+  spent.all_steps = false;
+  spent.steps = {tag_of(planned(drop("1")))};
+  EXPECT_EQ(declare_compatible("one-more", CompatibleScope::kAllSteps).verdict, Verdict::kDone);
+  EXPECT_FALSE(record_.gate.compatible.contains("report-7"));
+  EXPECT_EQ(record_.gate.compatible.size(), 64U);
 }
 
 TEST_F(Releases, CompatibleDeclarationsAreLimited) {

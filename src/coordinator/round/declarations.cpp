@@ -46,4 +46,26 @@ void update_declarations(Record& record, const Plan& plan, std::span<const Step>
                 [](const auto& entry) { return entry.second.steps.empty() && !entry.second.all_steps; });
 }
 
+std::optional<std::string> spent_declaration(const Record& record) {
+  std::set<std::string> pending;
+  for (const Round& round : record.rounds) {
+    if (is_final(round.state)) continue;
+    for (const Step& step : round.plan.steps) pending.insert(tag_of(step));
+  }
+  for (const auto& [key, entry] : record.catalog->steps) {
+    if (!record.catalog->is_applied(key.id)) pending.insert(tag_of(key));
+  }
+  const std::vector<Running> groups = running(record.gate);
+  std::optional<std::string> oldest;
+  for (const auto& declaration : record.gate.compatible) {
+    const Waiver& declared = declaration.second;
+    const auto is_pending = [&](const std::string& tag) { return pending.contains(tag); };
+    const auto is_named = [&](const Running& group) { return matches_release(declaration.first, group.release); };
+    if (declared.all_steps || std::ranges::any_of(declared.steps, is_pending) || std::ranges::any_of(groups, is_named))
+      continue;
+    if (!oldest || declared.at < record.gate.compatible.at(*oldest).at) oldest = declaration.first;
+  }
+  return oldest;
+}
+
 }  // namespace syzygy::round

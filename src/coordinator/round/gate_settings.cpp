@@ -5,6 +5,7 @@
 #include "base/repeatable.h"
 #include "base/step_order.h"
 #include "round/compatibility.h"
+#include "round/declarations.h"
 #include "round/deployers.h"
 #include "round/gate.h"
 #include "round/rules.h"
@@ -53,7 +54,8 @@ class GateChange {
                          set_.confirm_backfill.value + "; see syzygy status --target " + record_.target.value);
     }
     if (!set_.compatible.empty() && set_.compatible_scope != CompatibleScope::kNone &&
-        !gate_.compatible.contains(set_.compatible) && gate_.compatible.size() >= kCompatibleMax) {
+        !gate_.compatible.contains(set_.compatible) && gate_.compatible.size() >= kCompatibleMax &&
+        !spent_declaration(record_)) {
       return refused(ErrorCode::kResourceExhausted, "COMPATIBLE_LIMIT",
                      "target " + record_.target.value + " already has " + std::to_string(kCompatibleMax) +
                          " compatible releases, which is the limit; remove one with --end, or use a pattern such as "
@@ -248,7 +250,13 @@ class GateChange {
     note("release " + set_.compatible + " is declared compatible with the applied migrations");
   }
 
+  void make_room_for_declaration() {
+    if (gate_.compatible.size() < kCompatibleMax || gate_.compatible.contains(set_.compatible)) return;
+    if (const auto spent = spent_declaration(record_)) gate_.compatible.erase(*spent);
+  }
+
   void set_compatible() {
+    if (set_.compatible_scope != CompatibleScope::kNone) make_room_for_declaration();
     if (set_.compatible_scope == CompatibleScope::kAppliedSteps) return set_compatible_with_applied();
     const auto earlier = gate_.compatible.extract(set_.compatible);
     if (set_.compatible_scope == CompatibleScope::kNone) {
