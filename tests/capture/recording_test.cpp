@@ -256,6 +256,14 @@ TEST(Recording, ReadsStayOutOfTheDigest) {
             digest_of({.record = {}, .transactions = {{"DELETE FROM a"}}, .program = "it reads table a"}));
 }
 
+TEST(Recording, ANewCaptureDoesNotLoseAnEditedConstant) {
+  migration::SourceFile old{"0010.sql", "0010.sql", file_for({{0, "ALTER TABLE a ADD b text DEFAULT 'free'"}}), {}};
+  const std::string captured = file_for({{0, "ALTER TABLE a ADD c text DEFAULT 'free'"}});
+  EXPECT_EQ(successor_of(old, captured), captured);
+  old.text.replace(old.text.find("free"), 4, "paid");
+  EXPECT_EQ(successor_of(old, captured), std::nullopt);
+}
+
 TEST(Recording, ANewCaptureReplacesTheReadsAndKeepsTheStageOfAProgram) {
   const std::string marker = "-- syzygy:stage pre_deploy\n";
   const migration::SourceFile old{"0010.sql", "0010.sql", marker + file_for({{0, "SELECT * FROM a"}}), {}};

@@ -123,7 +123,8 @@ std::optional<std::string> successor_of(const migration::SourceFile& old, const 
   const bool has_other_reads =
       statements && before.tool_reason && shapes_of_reads(old.text) != shapes_of_reads(captured);
   if (before.digest == now.digest && !has_other_reads) return with_new_binding(old.text, captured);
-  if (!statements) return std::nullopt;
+  // A tool step's constants are only examples.
+  if (!statements || (!before.tool_reason && !matches_digest(*statements, before.digest))) return std::nullopt;
   // If the old file was captured as plain SQL, its tool marker is the author's.
   const bool keeps_tool = digest_of(*statements) == before.digest && !now.tool_reason;
   std::string text = with_old_comments(old.text, captured);
