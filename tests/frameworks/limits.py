@@ -15,6 +15,8 @@ class Limit:
     explanation: str  # for docs/frameworks.md
 
 
+_WIDER_SEQUENCE = r"^the schema (has \S+ SEQUENCE public.{0}|lacks \S+ SEQUENCE public.{0} AS integer) START WITH 1 INCREMENT BY 1 "
+
 LIMITS = {
     "undone-backfill": Limit(
         "backfill-race",
@@ -25,14 +27,26 @@ LIMITS = {
     "upsert-on-view": Limit(
         "rename-table",
         ("rails",),
-        r"upsert: ArgumentError: No unique index found",
+        # Rails also renames the sequence, so the difference that the change "key" has left appears again.
+        "upsert: ArgumentError: No unique index found|" + _WIDER_SEQUENCE.format("issues_id_seq"),
         "`upsert` with `unique_by` [fails on the view](rails.md#limits). `split` says so in its question, and the suite renames anyway.",
     ),
     "wider-sequence": Limit(
         "key",
         ("rails", "hibernate", "prisma", "sqlalchemy", "drizzle", "knex", "typeorm", "go"),
-        r"^the schema (has \S+ SEQUENCE public.tickets_id_seq|lacks \S+ SEQUENCE public.tickets_id_seq AS integer) START WITH 1 INCREMENT BY 1 ",
+        _WIDER_SEQUENCE.format("tickets_id_seq"),
         "Syzygy also widens the key's sequence, on purpose. The migration as written leaves it `AS integer`.",
+    ),
+}
+
+# The causes of a recorded run's other failures, by its commit, the framework's title and the change. They excuse nothing.
+DIAGNOSES = {
+    ("d42eee2a", "Rails", "move"): (
+        "The first step waited to upgrade its lock, and deadlocked a request that had read the table and then wrote it. "
+        "This was fixed after the run."
+    ),
+    ("d42eee2a", "Rails", "rename-table"): (
+        f"{LIMITS['upsert-on-view'].explanation} The schema differs only in the wider sequence above, which Rails renames."
     ),
 }
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from . import planted
 from .changes import CHANGES, Change
-from .limits import LIMITS
+from .limits import DIAGNOSES, LIMITS
 from .projects import PROJECTS
 from .results import MODES, Result, recorded
 
@@ -15,6 +15,10 @@ PAGE = Path(__file__).parents[2] / "docs" / "frameworks.md"
 _BEGIN = "<!-- tests/frameworks generates the results. -->\n"
 _END = "\n<!-- End of the results. -->\n"
 _WIDTH = 160
+_CONTROL = (
+    "As a control, the framework's own command applies the same changes, without the races, before its only instance is replaced. "
+    "The control omits precautions that a careful team would take, such as Rails's `ignored_columns`."
+)
 _HARMS = {"failed": "failed request", "lost": "lost value", "wrong": "wrong read", "mistyped": "wrong type"}
 _ACCEPTED = {
     "failed": "Prepared statements fail until they are prepared again. The author [accepted that](recipes.md#change-a-type).",
@@ -25,31 +29,31 @@ _ACCEPTED = {
 def page() -> str:
     staged, faults, control = map(recorded, MODES)
     sections = [
-        textwrap.fill(_headline(staged, control), _WIDTH, break_on_hyphens=False),
+        textwrap.fill(_headline(staged), _WIDTH, break_on_hyphens=False),
         _totals(staged),
         "## Exceptions",
         _table(["Change", "Frameworks", "What happens"], [row for change in CHANGES for row in _exceptions(change, staged)]),
         "## Each change",
         '"Asks" means that the author had to answer a question. Any other remark is what Syzygy advised when it refused the change as written.',
         _table(["Change", "Usual result", "Other results"], [_summary(change, staged) for change in CHANGES]),
-        "## With the framework's own command",
-        _totals(control),
         "## Planted faults",
         "To show that the suite can fail, the run also spoils Syzygy's work in the Rails application.",
         _table(["Fault", "Noticed as"], [_fault(fault, faults[planted.FRAMEWORK]["cells"][fault.name]) for fault in planted.FAULTS]),
+        "## With the framework's own command",
+        textwrap.fill(_CONTROL, _WIDTH),
+        _totals(control) if control else "The recorded run was stopped before its controls.",
     ]
     text = PAGE.read_text()
     return text.partition(_BEGIN)[0] + _BEGIN + "".join(f"\n{section}\n" for section in sections) + _END + text.partition(_END)[2]
 
 
-def _headline(staged: dict[str, Result], control: dict[str, Result]) -> str:
-    cells, controls = ([cell for result in results.values() for cell in result["cells"].values()] for results in (staged, control))
+def _headline(staged: dict[str, Result]) -> str:
+    cells = [cell for result in staged.values() for cell in result["cells"].values()]
     run = next(iter(staged.values()))
     return (
         f"With running applications of {len(staged)} frameworks, **{sum(map(_is_clean, cells))} of {len(cells)} changes shipped cleanly**. "
-        f"The others are listed as [exceptions](#exceptions). The {_sum(cells, 'requests')} requests had {_harm(cells) or 'no failure'}. "
-        f"With each framework's own command, {sum(map(_is_clean, controls))} of {len(controls)} changes were clean. "
-        f"All figures are from one run of `./dev check frameworks`, at commit {run['commit']} with seed {run['seed']}, "
+        f"The others are listed as [exceptions](#exceptions). In {_sum(cells, 'requests')} requests, the suite counted {_harm(cells) or 'no failure'}. "
+        f"All figures are from one run of the suite (`./dev check frameworks`), at commit {run['commit']} with seed {run['seed']}, "
         f"on PostgreSQL {run['postgresql']} and {run['cores']} cores. See also [what the suite omits](#what-the-suite-does-not-exercise)."
     )
 
@@ -71,15 +75,16 @@ def _cells_of(change: Change, results: dict[str, Result]) -> dict[str, Result]:
 
 def _exceptions(change: Change, results: dict[str, Result]) -> list[list[str]]:
     frameworks = defaultdict(list)
+    commit = next(iter(results.values()))["commit"]
     for title, cell in _cells_of(change, results).items():
-        for explanation in _explanations(cell):
+        for explanation in _explanations(cell, DIAGNOSES.get((commit, title, change.name), "The cause is unknown.")):
             frameworks[explanation].append(title)
     return [[change.title, ", ".join(titles), explanation] for explanation, titles in frameworks.items()]
 
 
-def _explanations(cell: Result) -> list[str]:
+def _explanations(cell: Result, diagnosis: str) -> list[str]:
     if not cell["passed"] and not cell["limit"]:
-        return [f"**Unexplained:** {_symptoms(cell)}."]
+        return [f"**Failed:** {_symptoms(cell)}. {diagnosis}"]
     return [*(_ACCEPTED[count] for count in cell["accepted"]), *([LIMITS[cell["limit"]].explanation] if cell["limit"] else [])]
 
 
