@@ -19,6 +19,7 @@ import psycopg
 
 from ..django.shop import INITIAL, STEPS, Shop
 from ..support.daemon import Daemon
+from ..support.locks import wait_until_blocked_by
 from ..support.pooler import Pooler
 from ..support.processes import BOUND, SLOWNESS, Process, wait_until
 from ..support.relay import Chunk, Relay
@@ -280,6 +281,21 @@ class LockTest(ApplierTest):
     def test_the_application_is_not_the_victim_of_a_deadlock(self) -> None:
         transaction = "BEGIN; INSERT INTO sales VALUES (1); SELECT FROM shops; COMMIT; SELECT pg_sleep(0.05)"
         self.migrate_against_the_lock_order(2, lambda: transaction, between="SELECT pg_sleep(0.7);\n")
+
+    def test_a_stronger_lock_does_not_abort_a_request_that_reads_and_then_writes(self) -> None:
+        self.migrate(m0001_shops="CREATE TABLE shops (id int PRIMARY KEY);")
+        change = """SET LOCAL deadlock_timeout = '10min'; SET LOCAL lock_timeout = '1min';
+            CREATE TABLE faxes (shop int REFERENCES shops); SELECT pg_advisory_xact_lock(1); ALTER TABLE shops ADD COLUMN zone text;"""
+        has_asked = "SELECT bool_or(NOT granted) OR count(*) = 1 FROM pg_locks WHERE relation = 'shops'::regclass"
+        with self.connect() as request:
+            request.execute("SELECT pg_advisory_lock(1)")
+            migration = self.start_migrate(m0002_zone=change)
+            wait_until_blocked_by(request)
+            request.execute("BEGIN; SELECT FROM shops; SELECT pg_advisory_unlock(1)")
+            wait_until("the step has asked for the stronger lock", lambda: self.column(has_asked) == [True])
+            request.execute("DELETE FROM shops; COMMIT")
+        wait_until("the migration has ended", lambda: not migration.running())
+        self.assertEqual(self.columns("shops"), ["id", "zone"], migration.output())
 
     def test_two_tables_that_are_never_free_are_locked_in_the_order_that_works(self) -> None:
         self.migrate_against_the_lock_order(

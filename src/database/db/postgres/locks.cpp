@@ -124,11 +124,14 @@ select l.virtualtransaction, coalesce(l.pid, 0), coalesce(a.application_name, ''
   coalesce(a.query like '%(to prevent wraparound)%', false)
 {})";
 
-// Times are in milliseconds, and two settings carry the state from one block to the next.
+// Times are in milliseconds, and three settings carry the state from one block to the next.
 //
 // A waiting session checks for a deadlock once, after deadlock_timeout, and is aborted if it finds one. So while this
 // transaction holds a lock, it waits for another only until half of that time after `clear`, the last moment at which
 // no session waited for it.
+//
+// It never waits to upgrade a lock that blocks writes: the server would at once abort a session that has read the table
+// and then writes it. The next attempt takes the stronger lock first.
 //
 // A table that this role may not LOCK, or that an earlier statement has dropped, is left to the statement.
 constexpr std::string_view kAcquire = R"(declare
@@ -139,6 +142,7 @@ constexpr std::string_view kAcquire = R"(declare
                            extract(epoch from pg_catalog.now()) * 1000);
   safe float8 := extract(epoch from pg_catalog.current_setting('deadlock_timeout')::interval) * 500;
   holds boolean := {holds};
+  readable pg_catalog.oid[] := nullif(pg_catalog.current_setting('syzygy.lock_readable', true), '');
   asked float8;
   allowed float8;
   relation pg_catalog.oid;
@@ -154,13 +158,16 @@ begin
         clear := asked;
       end if;
     end if;
-    allowed := least(budget - spent, case when holds then clear + safe - asked end);
+    allowed := least(budget - spent, case when holds then clear + safe - asked end, case when relation = any (readable) then 0 end);
     perform pg_catalog.set_config('lock_timeout', greatest(1, allowed)::int::text, true);
     execute pg_catalog.format('lock table only %s in {mode} mode %s', relation::pg_catalog.regclass,
                               case when allowed < 1 then 'nowait' end);
     spent := spent + pg_catalog.floor(extract(epoch from pg_catalog.clock_timestamp()) * 1000 - asked);
     holds := true;
   end loop;
+  if {permits_reads} then
+    perform pg_catalog.set_config('syzygy.lock_readable', (readable || '{{{tables}}}'::pg_catalog.oid[])::text, true);
+  end if;
   perform pg_catalog.set_config('lock_timeout', own, true), pg_catalog.set_config('syzygy.lock_spent', spent::text, true),
     pg_catalog.set_config('syzygy.lock_clear', clear::bigint::text, true);
 end)";
@@ -319,11 +326,13 @@ Sql<void> PostgresLocks::acquire(const std::vector<FoundLock>& tables, const Loc
           : fmt::format(
                 "case when pg_catalog.clock_timestamp() - pg_catalog.now() < interval '{1} ms' then {0} else {1} end",
                 budget.wait.count(), budget.after_work.count());
-  return db_.defer(as_do_block(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
-                                           fmt::arg("blocks_others", shared_sql("blocks others")),
-                                           fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
-                                           fmt::arg("mode", to_string(tables.front().mode)))),
-                   origin);
+  return db_.defer(
+      as_do_block(fmt::format(kAcquire, fmt::arg("budget", total), fmt::arg("holds", budget.holds_locks),
+                              fmt::arg("blocks_others", shared_sql("blocks others")),
+                              fmt::arg("tables", fmt::format("{}", fmt::join(oids, ","))),
+                              fmt::arg("permits_reads", tables.front().mode != migration::LockMode::kAccessExclusive),
+                              fmt::arg("mode", to_string(tables.front().mode)))),
+      origin);
 }
 
 Sql<void> PostgresLocks::limit_lock_wait(Duration max) {
