@@ -5,7 +5,7 @@ syzygy_library(syzygy_cli_settings
   config/flags_of_backfills.cpp config/flags_of_dropped.cpp config/flags_of_local.cpp config/flags_of_schemas.cpp
   lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address_core syzygy_commit CLI11::CLI11 tomlplusplus::tomlplusplus
-  INTERFACE $<LINK_ONLY:syzygy_workflow_portable>)
+  syzygy_workflow_portable)
 
 # The commands that work on files. The WebAssembly build sets SYZYGY_PORTABLE and ships this program; a native build makes it only for tests.
 syzygy_library(syzygy_cli_portable

@@ -27,7 +27,7 @@ class LastPass(StepsTest):
         url = project.env["DATABASE_URL"]
         with ThreadPoolExecutor() as pool, psycopg.connect(url) as first, psycopg.connect(url) as second:
             first.execute(VISIT(1))
-            backfill = pool.submit(project.run, *PRE_DEPLOY)
+            backfill = pool.submit(project.run, *PRE_DEPLOY, "--batch-time", "200ms")
             wait_until_blocked_by(first)
             project.sql(GROW(rows - unfilled, rows))
             second.execute(write)

@@ -15,6 +15,7 @@ SEED = int(os.environ.get("SYZYGY_SEED", "1"))
 SUBJECTS = {subject.name: subject for subject in (*rule_examples(), *tool_shapes())}
 APPLIED = ("prisma/renamed-field", "drizzle/unique-and-drop", "knex/update-and-unique", "alembic/filled-column")
 ONE_IN = 8  # of the others, whose releases are not applied
+UNWRAP = r"sed -zE 's/\n {4}([^ |])/ \1/g; s/([a-z]{4}:)\n {6}/\1 /g'"  # one line for each fix
 REPLAY = "To see the messages: python -m tests.e2e.advice_oracle NAME --trace"
 
 
@@ -46,7 +47,7 @@ class FaultyAdviceTest(unittest.TestCase):
         """`edit` is a sed command that changes what the program prints."""
         wrapper = Path(self.enterContext(closing(ScratchDirectory("advice-test"))).path, "syzygy")
         run = f'said=$("{os.environ["SYZYGY"]}" "$@" 2>&1)\ncode=$?\n'
-        wrapper.write_text(f"#!/bin/sh\n{run}printf '%s\\n' \"$said\" | sed -E '{edit}'\nexit $code\n")
+        wrapper.write_text(f"#!/bin/sh\n{run}printf '%s\\n' \"$said\" | {UNWRAP} | sed -E '{edit}'\nexit $code\n")
         wrapper.chmod(0o755)
         with mock.patch.dict(os.environ, SYZYGY=str(wrapper)):
             return "\n".join(follow_advice([SUBJECTS[name]], applies)[0])

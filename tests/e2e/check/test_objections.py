@@ -112,7 +112,7 @@ class Objections(StepsTest):
         project = self.started()
         self.split(project, "ALTER TABLE users ALTER COLUMN visits TYPE bigint;\n")
         [problem] = self.problems(project)
-        setting = re.search(r"under (\S+) in syzygy.toml: (.*)", problem["message"])
+        setting = re.search(r"under (\S+) in syzygy.toml:\s+(.*)", problem["message"])
         with (project.root / "syzygy.toml").open("a") as settings:
             settings.write(f"{setting[1]}\n{setting[2]}\n")
         self.ends(0, project.run(*CHECK, "--strict"))
@@ -155,7 +155,7 @@ class Objections(StepsTest):
         project = self.started(base=USERS + "CREATE TABLE notes (author int REFERENCES users); INSERT INTO notes VALUES (1);\n")
         (project.dir / "0003_drop.sql").write_text("DROP TABLE notes;\n")
         [problem] = self.problems(project)
-        marker, statement = re.search(r"with (-- syzygy:stage \w+): (.*?;)", problem["message"]).groups()
+        marker, statement = re.search(r"with (-- syzygy:stage \w+):\s+(.*?;)", problem["message"]).groups()
         (project.root / SOURCE).write_text(f"{marker}\n{statement}\n")
         self.ends(0, project.run(*CHECK, "--strict"))
         self.ends(0, project.run(*PRE_DEPLOY))

@@ -30,6 +30,10 @@ class DashboardCase(unittest.TestCase):
     def tearDown(self) -> None:
         self.save_screenshot()
 
+    def unfold_votes(self) -> None:
+        self.browser.wait_text("article summary", "Votes: ")
+        self.browser.click("article summary")
+
     def save_screenshot(self) -> None:
         folder = os.environ.get("SYZYGY_SCREENSHOTS")
         if not folder:

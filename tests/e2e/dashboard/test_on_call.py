@@ -190,6 +190,7 @@ class OnCall(DashboardCase):
             self.api.attend("gated", "eu-west", release)
         self.api.vote("gated", "eu-west", "v42", ["0002"], 2)
         self.show("gated")
+        self.unfold_votes()
         show.wait_text('.party[data-party="eu-west"]', "vote suspended")
         vote = {"request": new_request(), "party": "dba", "reason": "reviewed"}
         self.api.post("/v1/targets/gated/vote", {**vote, "planHash": self.state("gated")["rounds"][0]["planHash"][:12]})
@@ -227,6 +228,7 @@ class OnCall(DashboardCase):
         self.assertEqual(show.text('[data-region="ap"] [data-column="vote"]'), "none")
         self.assertEqual(show.text('[data-region="us"] [data-column="instances"]'), "v42: 1 instance running")
         self.assertEqual([text.split()[0] for text in show.all('[data-column="blocks"]')], ["0002", "–", "–"])
+        self.unfold_votes()
         show.wait_text('article [data-party="eu"]', "its vote for another plan includes these migrations")
         self.assertEqual(show.all(".plans"), [], "a region that is a release ahead is no conflict")
         show.screen(390, 844)

@@ -44,7 +44,7 @@ class SchemaFileTest(SchemaCase):
         self.migrations(USERS, "ALTER TABLE users ADD age int;" + DOWN + "ALTER TABLE users DROP age;")
         [problem] = self.json("check", code=65)["problems"]
         self.assertEqual((problem["reason"], problem["file"], problem["line"]), ("SCHEMA_FILE_OUTDATED", "schema.txt", 8))
-        self.syzygy(*problem["message"].split(": syzygy ")[1].split())
+        self.syzygy(*problem["message"].rpartition(" syzygy ")[2].split())
         self.syzygy("check")
 
         self.syzygy("migrate", "--local")

@@ -3,6 +3,7 @@
 import re
 import unittest
 
+from ..support.diagnostics import unwrapped
 from ..support.steps import SECOND_FORMAT, SOURCE, STEPS, StepsTest
 
 LOCAL = ("migrate", "--local")
@@ -31,7 +32,7 @@ class AdviceTest(StepsTest):
 
     def question(self, project, change):
         (project.root / SOURCE).write_text(change)
-        return self.ends(65, project.run("split", SOURCE)).err
+        return unwrapped(self.ends(65, project.run("split", SOURCE)).err)
 
 
 class OfferedRename(AdviceTest):

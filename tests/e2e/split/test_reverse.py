@@ -203,7 +203,7 @@ class AdviceTest(ReverseTest):
         self.project.write(m0002_change=LOCALE + "ALTER TABLE items ADD size int;\n")
         refused = syzygy(*split, env=env)
         self.assertEqual(refused.code, 65, refused.err)
-        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("writes back: syzygy ")[2].splitlines()[0]), env=env).err)
+        self.assertIn("is copied back", syzygy(*shlex.split(refused.err.partition("\n      syzygy ")[2].splitlines()[0]), env=env).err)
         self.project.write(m0002_change="ALTER TABLE items ADD size int;\nCREATE INDEX ON items (size);\n")
         self.assertEqual(syzygy(*split, env=env).code, 0)
 

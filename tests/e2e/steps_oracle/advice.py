@@ -2,6 +2,7 @@
 
 import re
 
+from ..support.diagnostics import unwrapped
 from .project import Project
 
 ATTEMPTS = 6
@@ -34,7 +35,7 @@ def follow(project: Project, command: str) -> list[str]:
         if done.code == 0:
             return followed
         assert done.code == EXIT_REFUSED, f"{command} exits {done.code}"
-        said = done.out + done.err
+        said = unwrapped(done.out + done.err)
         if command.startswith("syzygy split"):
             command = _first(_ANSWERS, command, said)
             continue

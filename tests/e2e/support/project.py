@@ -10,6 +10,7 @@ from typing import Any, List, Tuple
 
 import psycopg
 
+from .diagnostics import unwrapped
 from .processes import BOUND
 from .site import CliTest, Ended, Site
 
@@ -66,7 +67,8 @@ class ProjectTest(CliTest):
     def ends(self, code: int, run: Ended, *said: str) -> Ended:
         self.assertEqual(run.code, code, run.err)
         for text in said:
-            self.assertIn(text, run.out + run.err)
+            if text not in unwrapped(run.out + run.err):
+                self.assertIn(text, run.out + run.err)
         return run
 
     def suggestion(self, run: Ended, command: str) -> str:

@@ -92,7 +92,8 @@ class Coverage(StatisticsTest):
         ended = syzygy("workload", "export", "--database", server.url)
         workload = json.loads(ended.out)
         self.assertGreater(workload["period_seconds"], 0)
-        self.assertIn(f"has evicted its rarest entries {server.value('SELECT dealloc FROM pg_stat_statements_info')} times", ended.err)
+        evictions = server.value("SELECT dealloc FROM pg_stat_statements_info")  # the export's own last queries can cause one more
+        self.assertRegex(ended.err, f"has evicted its rarest entries ({evictions}|{evictions - 1}) times")
 
 
 if __name__ == "__main__":

@@ -52,7 +52,7 @@ DO $syzygy$ BEGIN  -- a short form of what split writes
   CREATE FUNCTION copy_note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.remark := NEW.note; RETURN NEW; END';
   CREATE TRIGGER "~syzygy_copy" BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION copy_note();
 END $syzygy$)sql",
-               .seen = "SELECT count(remark) = 0 FROM orders"}},
+               .seen = "UPDATE orders SET remark = remark WHERE id = 1"}},
     .silent = {{.sql = "ALTER TABLE orders ADD COLUMN remark text"}},
     .check = check_rows_written_back,
 };
