@@ -342,8 +342,8 @@ python manage.py makemigrations shop
         regions = sh(f"export SYZYGY_REGION SYZYGY_RELEASE=v1\nfor SYZYGY_REGION in eu us ap; do {pipeline.content}done\n")
         together = sh(
             """sed -i '/"regions"/d; /"hold"/d; s/orders-prod/together/; s/db.sqlite3/together.sqlite3/' project/settings.py\n""",
-            f"for SYZYGY_REGION in eu us ap; do ({quorum.content}) >> log & regions+=($!); done\n",
-            'for one in "${regions[@]}"; do wait $one; done\ncat log\n',
+            f"for SYZYGY_REGION in eu us ap; do ({quorum.content}) > log.$SYZYGY_REGION 2>&1 & regions+=($!); done\n",
+            'for one in "${regions[@]}"; do wait $one; done\ncat log.*\n',
             STOP_DAEMON,
         )
         python = f"PATH={os.path.dirname(sys.executable)}:$PATH\n"
