@@ -46,7 +46,7 @@ class Terms(NamedTuple):
 
 
 class Kept(NamedTuple):
-    name: str  # as ``syzygy dropped restore`` takes it; the name of a migration stands for its forward run
+    name: str  # as ``syzygy dropped restore`` takes it; a migration's name alone means its forward run
     rows: int
     tables: List[str]
     expires_at: str
