@@ -38,7 +38,7 @@ install_programs() (
   staged=$(mktemp -d "$prefix/libexec/.syzygy.XXXXXX")
   trap 'rm -rf "$staged"' EXIT
   for component in client daemon; do cmake --install "$tree" --component $component --prefix "$staged" --strip >/dev/null; done
-  mkdir "$staged/libraries"
+  mkdir -p "$staged"/{libraries,share}
   libraries_of "$tree"/{client/cli/syzygy,daemon/syzygyd} | while read -r library; do cp --force "$library" "$staged/libraries"; done
   # A program must not run with the libraries of another version, so their directory is replaced whole.
   [ ! -e "$prefix/libexec/syzygy" ] || mv "$prefix/libexec/syzygy" "$staged/previous"
