@@ -1,0 +1,1 @@
+"""One release for all tenants and shards."""
