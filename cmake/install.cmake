@@ -8,10 +8,6 @@ function(install_pages program section component)
   if(NOT Python3_Interpreter_FOUND)
     return()
   endif()
-  if(CLI11_VERSION VERSION_GREATER_EQUAL 2.5)  # pages.py cannot read its layout of --help
-    install(CODE "message(NOTICE \"note: with CLI11 ${CLI11_VERSION}, ${program} gets no manual page or completions\")" COMPONENT ${component})
-    return()
-  endif()
   install(CODE "
     execute_process(COMMAND \"${Python3_EXECUTABLE}\" -B \"${CMAKE_SOURCE_DIR}/packaging/pages.py\" \"$<TARGET_FILE:${program}>\" ${section}
       \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATAROOTDIR}\" COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})

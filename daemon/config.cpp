@@ -15,6 +15,7 @@
 #include "address/address.h"
 #include "base/duration.h"
 #include "base/escaping.h"
+#include "base/help_layout.h"
 #include "base/join.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -619,9 +620,9 @@ Result<CommandLine> read_command_line(int argc, const char* const* argv, const s
       "Syzygy's daemon: waits for a quorum of regions, elects one to apply the migrations, and reports the result to "
       "all.",
       "syzygyd");
+  HelpLayout::install(app, /*column=*/34);
   app.footer(kFooter);
   app.set_version_flag("--version", build_text());
-  app.get_formatter()->column_width(34);
   app.add_option("--config", line.file, "configuration file [/etc/syzygy/syzygyd.toml, if it exists]")
       ->type_name("FILE")
       ->group("State");

@@ -37,4 +37,5 @@ class RootlessTest(ReadmeTest):
         self.assertIn("the core tests passed", self.as_user("./dev test"))
         self.as_user("./dev install --prefix ~/.local")
         self.as_user("rm -rf ~/syzygy ~/.cache ~/.local/share/mamba ~/.mamba")
+        self.must(self.machine, "grep", "--", "--pre-deploy", f"{HOME}/.local/share/bash-completion/completions/syzygy")
         self.follow_the_readme(self.machine, client=f"{HOME}/.local/bin", daemon=f"{HOME}/.local/bin")

@@ -12,6 +12,7 @@
 #include "address/address.h"
 #include "base/commit.h"
 #include "base/escaping.h"
+#include "base/help_layout.h"
 #include "base/join.h"
 #include "base/name.h"
 #include "base/text.h"
@@ -188,6 +189,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
                                      const std::function<const char*(const std::string&)>& environment,
                                      const std::string& libpq_version, Settings& s) {
   CLI::App app{"syzygy: Coordinate zero-downtime schema migrations across regions", "syzygy"};
+  HelpLayout::install(app, kFullHelpColumn);
   app.set_help_all_flag("--help-all", "Print all commands or flags, and the exit codes");
   app.set_version_flag("--version", version_text(libpq_version));
   std::string config;

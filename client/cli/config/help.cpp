@@ -8,6 +8,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/help_layout.h"
 #include "client/cli/config/flags.h"
 
 namespace syzygy::cli {
@@ -169,13 +170,12 @@ std::string help_row(const std::string& name, const std::string& description, st
 }
 
 std::string commands_by_task(const CLI::App& app) {
-  constexpr std::size_t kColumn = 30;  // as CLI11's
   std::string text;
   for (const auto& [task, names] : kCommandsByTask) {
     text += std::string(task) + " commands:\n";
     for (const std::string& name : words_of(names)) {
       const std::string description = app.get_subcommand(name == "abort" ? "sever" : name)->get_description();
-      text += help_row(name, name == "sever" ? "The same as abort" : description, kColumn);
+      text += help_row(name, name == "sever" ? "The same as abort" : description, kFullHelpColumn);
     }
     text += "\n";
   }
@@ -188,7 +188,7 @@ bool is_essential(const CLI::Option* option) {
   static const std::set<std::string> kNever{"--actor", "--config", "--help", "--help-all"};
   const std::string& group = option->get_group();
   if (group.empty() || kNever.contains(option->get_name())) return false;
-  return group == "Options" || kShared.contains(option->get_name());
+  return group == kDefaultOptionGroup || kShared.contains(option->get_name());
 }
 
 std::string generated_help(const CLI::App& command, const std::string& path) {

@@ -5,9 +5,12 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <cstddef>
 #include <string>
 
 namespace syzygy::cli {
+
+inline constexpr std::size_t kFullHelpColumn = 30;  // where descriptions start
 
 // Adds the examples, and the program's introduction. Call it after the commands are declared.
 void add_examples(CLI::App& app);
