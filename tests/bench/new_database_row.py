@@ -29,15 +29,17 @@ def migration(number: int) -> str:
     return f"ALTER TABLE {table} DROP COLUMN note;\n"
 
 
-def new_database(bench: Bench) -> None:
-    root = bench.directory / "new-database"
+def new_database(bench: Bench, fsync: bool) -> None:
+    """The servers of test suites usually run without fsync, where the disk no longer hides Syzygy's own queries."""
+    name = "new database" if fsync else "new database without fsync"
+    root = bench.directory / name.replace(" ", "-")
     directory, script, output = root / "migrations", root / "script.sql", root / "output"
     directory.mkdir(parents=True)
     for number in range(FILES):
         (directory / f"{number + 1:04}_change.sql").write_text(migration(number))
     script.write_text("".join(f"BEGIN;\n{migration(number)}COMMIT;\n" for number in range(FILES)))
     seconds: dict[str, list[float]] = {"psql": [], "syzygy": [], "unchanged": []}
-    with Postgres(bench) as postgres:
+    with Postgres(bench, fsync) as postgres:
         psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1"]
         migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", directory, "--database"]
 
@@ -52,10 +54,10 @@ def new_database(bench: Bench) -> None:
         with_file: list[str | Path] = ["env", f"XDG_CACHE_HOME={root}", *migrate, url, "--schema-file", root / "schema.txt"]
         first = timed(with_file, 0, output)
         seconds["unchanged"] = [timed(with_file, 0, output) for _ in range(bench.times(RUNS))]
-    raw = bench.raw["new database"] = {name: statistics.median(values) * 1e9 for name, values in seconds.items()}
+    raw = bench.raw[name] = {tool: statistics.median(values) * 1e9 for tool, values in seconds.items()}
     ratio = raw["syzygy"] / raw["psql"]
     bench.line(
-        f"a new database from {FILES} files; one psql process takes {ms(raw['psql'])}",
+        f"a {name} from {FILES} files; one psql process takes {ms(raw['psql'])}",
         f"{ms(raw['syzygy'])} ({ratio:.1f} times)",
         goal="≤ 2 × psql",
         met=ratio <= 2,

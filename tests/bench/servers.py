@@ -177,7 +177,7 @@ class Etcd(Process):
 class Postgres:
     """A server of our own, as the user postgres where we are root: it refuses to run as root."""
 
-    def __init__(self, bench: Bench) -> None:
+    def __init__(self, bench: Bench, fsync: bool = True) -> None:
         finder = Path(__file__).parents[2] / "scripts/postgres.sh"
         self.bin = Path(subprocess.check_output(["bash", "-c", 'source "$0" && postgres_directory', finder], text=True).strip())
         self.root = bench.directory / "postgres"
@@ -195,7 +195,7 @@ class Postgres:
             "-s",
             "-w",
             *("-l", self.root / "log"),
-            *("-o", f"-p {self.port} -c listen_addresses=127.0.0.1 -c unix_socket_directories=''"),
+            *("-o", f"-p {self.port} -c listen_addresses=127.0.0.1 -c unix_socket_directories='' -c fsync={fsync}"),
             "start",
         )
         self.url = f"postgresql://bench@127.0.0.1:{self.port}/postgres"
