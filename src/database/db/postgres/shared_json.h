@@ -10,7 +10,7 @@ namespace syzygy::db {
 inline boost::json::value parse_shared_json(const std::string& text) {
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;
-  boost::json::error_code ignored;
+  boost::system::error_code ignored;
   return boost::json::parse(text, ignored, {}, options);
 }
 
