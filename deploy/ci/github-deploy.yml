@@ -4,6 +4,7 @@
 #
 # It needs the repository secrets SYZYGY_TOKEN, REGISTRY_USER and REGISTRY_PASSWORD, the database URL of each region, and
 # SYZYGY_CA if the daemon's certificate is from a private CA. Only deployments use the regions' environments, and wait for their reviewers.
+# For tenants on other servers, add each SYZYGY_SHARD_<NAME> beside DATABASE_URL.
 #
 # To roll back, run this workflow by hand with the earlier commit. That cancels the deployment in progress, and the next push waits for it.
 name: deploy

@@ -55,6 +55,7 @@ jobs:
         if: github.event_name == 'schedule'
         env:
           DATABASE_URL: ${{ secrets.DATABASE_URL }}
+          # For tenants on other servers, add each SYZYGY_SHARD_<NAME> here, and its --env below.
         run: >-
           docker run --rm --network host --user "$(id -u):$(id -g)" --volume "$PWD:/repository:ro" --workdir /repository --env DATABASE_URL
           "$SYZYGY_IMAGE" syzygy drift --scratch "$SCRATCH"

@@ -1,6 +1,7 @@
 # GitLab CI: deploy each commit of the default branch to one region after another. Include this from .gitlab-ci.yml, and set your image, the
 # regions of your syzygy.toml, and your deployment command. Each region is an environment with the variable DATABASE_URL and the file
 # variable SYZYGY_TOKEN_FILE. Start each instance with `syzygy run -- COMMAND`, and the same SYZYGY_REGION and SYZYGY_RELEASE.
+# For tenants on other servers, add each SYZYGY_SHARD_<NAME> beside DATABASE_URL.
 #
 # Add an hourly pipeline schedule for the default branch. It applies the post-deploy migrations once the old release has stopped everywhere
 # and the hold has ended. Only a deployment votes.

@@ -32,6 +32,8 @@ migrations:
 database: # the secret with the database URL for the Jobs
   secret: ""
   key: url
+# For tenants on other servers: a secret whose keys are SYZYGY_SHARD_<NAME>, each with a URL. Only the Jobs get it.
+shardsSecret: ""
 # The secret with the database URL for the application's pods. Without it, no pod starts while the daemon is down or has lost its store.
 # It may be the application's own secret, but not that of the migrating role. Its role needs only:
 #   GRANT USAGE ON SCHEMA syzygy TO orders_app; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO orders_app;

@@ -218,6 +218,12 @@ class RenderedTest(unittest.TestCase):
             self.assertNotIn("orders-database", deployment)
             self.assertEqual("orders-reader" in deployment, has_reader)
 
+    def test_only_the_jobs_get_the_urls_of_shards(self) -> None:
+        manifests = charts.render("orders", "example", "syzygy.shardsSecret=orders-shards")
+        self.valid(manifests)
+        for manifest in manifests:
+            self.assertEqual("orders-shards" in str(manifest), manifest["kind"] in ("Job", "CronJob"), manifest["metadata"]["name"])
+
     def test_the_role_covers_rollouts_only_where_they_exist(self) -> None:
         for argo, kind, covered in (
             ("auto", "Application", False),

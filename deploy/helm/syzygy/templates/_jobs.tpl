@@ -279,6 +279,11 @@ spec:
               - sleep
               - {{ sub (int $s.jobs.terminationGracePeriodSeconds) 60 | quote }}
       {{- end }}
+      {{- with $s.shardsSecret }}
+      envFrom:
+        - secretRef:
+            name: {{ . | quote }}
+      {{- end }}
       env:
         {{- include "syzygy.env" $context | nindent 8 }}
         {{- include "syzygy.databaseEnv" $s.database | nindent 8 }}
