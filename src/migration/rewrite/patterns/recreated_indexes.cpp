@@ -170,8 +170,8 @@ Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old,
                          " that the old index allows, and use ON CONFLICT only with the old key?",
                      {stage_fix("if new code works with the old key, enforce that key until old code has stopped",
                                 Stage::kPostDeploy),
-                      stage_fix("if new code needs the new key, move that code to the next release, and replace only "
-                                "the index in this release",
+                      stage_fix("if new code needs the new key, ship the index without that code, and deploy that code "
+                                "once the index is replaced",
                                 Stage::kPostDeploy)}});
 }
 

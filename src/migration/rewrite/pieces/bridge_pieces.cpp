@@ -97,9 +97,9 @@ Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions&
     const std::string alter = "ALTER TABLE " + preconditions.table_sql;
     std::vector<Fix> fixes;
     if (!skips)
-      fixes.push_back(edit_fix("skip them: put the statement between",
-                               alter + " DISABLE TRIGGER USER; " + alter + " ENABLE TRIGGER USER;"));
-    fixes.push_back(split_fix("accept that", "--allow-triggers"));
+      fixes.push_back(edit_fix("to skip the triggers, put the statement between these two",
+                               alter + " DISABLE TRIGGER USER;\n" + alter + " ENABLE TRIGGER USER;"));
+    fixes.push_back(split_fix("to fire the triggers for every row", "--allow-triggers"));
     return context.refuse(
         {.problem = what + ". The backfill " + fires + ", which may overwrite timestamps or emit events",
          .fixes = std::move(fixes),

@@ -246,7 +246,7 @@ class Wording {
   // What a move still lacks, although its triggers copy in both directions.
   [[nodiscard]] Fix way_to_complete() const {
     if (drop_.kind != Removal::Kind::kDrop) return edit_fix(in_later_release());
-    std::string words = "once the triggers exist, copy every row with ";
+    std::string words = "once the triggers exist, add a pre_deploy migration that copies every row with ";
     words += needs_row_locks() ? "SELECT ... FOR SHARE" : "an UPDATE of the copy";
     words += ", without a LIMIT or a condition on other columns";
     const Holder& source = holder(drop_.holder);
