@@ -29,7 +29,7 @@ _NAMES = {
     "new code": re.compile(r"new code|running code|(both|either|one) release|old code (writes|wrote)|a write of \S+ is rejected"),
 }
 _LOST_WRITE = "a write is lost"
-_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|miss later changes|discarded|overwrites|converts)\b")
+_LOSS = re.compile(r"\b(lost|lose|miss(es|ed)|miss (their inputs' )?later changes|discarded|overwrites|converts)\b")
 # The values in the end also differ, with no write lost, if a statement that changes them runs before instead of after a write.
 _CHANGED_VALUES = re.compile(r"(updates|inserts|deletes) rows .* may depend on|keep the old default")
 _LATE_UPDATE = re.compile(r"(?s)(updates|deletes) rows .* may depend on.*stage (\d+=)?(post_deploy|both)\n?(?! --)")
@@ -91,6 +91,11 @@ class Judge:
                 harms = list(_Trial(self._server, self._template, stack, draft, Random(self._name), self._trace).run(self._checkout))
         except _CannotJudge:
             return self._trace("not judged")
+        except Violation as violation:
+            # The author has overruled a prediction that was right, and migrate has noticed in time.
+            if "This run has changed no row" in violation.detail and any("seen your database accept" in waiver for waiver in waivers):
+                return self._trace("refused, as check had predicted")
+            raise
         for harm in harms:
             if not any(_declares(waiver, harm) for waiver in waivers):
                 raise harm

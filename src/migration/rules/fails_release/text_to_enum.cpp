@@ -38,7 +38,7 @@ const Rule kTextToEnum{
     .safe = R"sql(ALTER TABLE orders ADD COLUMN note_mood mood;
 UPDATE orders SET note_mood = note::mood;
 ALTER TABLE orders DROP COLUMN note;)sql",
-    .fires = {{.sql = "UPDATE orders SET note = NULL; ALTER TABLE orders ALTER COLUMN note TYPE mood USING note::mood",
+    .fires = {{.sql = "UPDATE orders SET note = NULL;\nALTER TABLE orders ALTER COLUMN note TYPE mood USING note::mood",
                .seen = "DELETE FROM orders WHERE note = 'ok'::mood"}},
     .silent = {{.sql = "ALTER TABLE orders ALTER COLUMN feeling TYPE text"}},
     .check = check_text_to_enum,
