@@ -163,7 +163,7 @@ class GuardedTarget final : public Target {
       tool_history_.invalidate();
       return Changed{"the migration tool has applied step " + step.step.id.value + " itself"};
     }
-    if (counter_) counter_->begin(step);
+    if (counter_) counter_->begin(step, run.empty_database);
     StepRunner runner(services_, {run, step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();
     leave_tool_history_uncounted();

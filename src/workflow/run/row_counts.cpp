@@ -27,7 +27,7 @@ void RowCountReporter::begin(const history::BackfillRecord& backfill) {
   migration::PlannedStep step;
   step.step = backfill.step;
   step.name = backfill.name;
-  counter_->begin(step);
+  counter_->begin(step, /*builds_database=*/false);
   if (backfill.done > 0) counter_->note(applier::Caveat::kResumed);
 }
 

@@ -157,6 +157,17 @@ class ExactCounts(CountTest):
         self.assertIn(b"DELETE FROM users", request)
         self.assertNotIn(b"xact_tuples", request[request.index(b"read write") : request.rindex(b"\ncommit\n")])
 
+    def test_a_new_database_counts_its_seeds(self):
+        self.app = self.project(postgres=True)
+        self.url = self.app.env["DATABASE_URL"]
+        self.write(
+            "CREATE TABLE plans (id int PRIMARY KEY);",
+            "CREATE TABLE sizes AS SELECT generate_series(1, 3) AS id;",
+            "ALTER TABLE plans ADD name text;",
+            "CREATE INDEX ON plans (name); INSERT INTO plans VALUES (1), (2);",
+        )
+        self.assert_exact(said=["inserted 3 rows", "inserted 2 rows"])
+
 
 class Caveats(CountTest):
     def test_a_failed_backfill_reports_its_batches_and_a_resumed_one_says_so(self):

@@ -16,6 +16,19 @@ bool step_has_action(const migration::PlannedStep& step) {
   });
 }
 
+bool only_defines_tables(const migration::PlannedStep& step) {
+  namespace op = migration::op;
+  const auto is_definition = [](const migration::Action& action) {
+    return action.is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::AddEnumValue, op::AddColumn, op::DropColumn,
+                     op::RenameColumn, op::AlterColumnType, op::SetNotNull, op::DropNotNull, op::SetDefault,
+                     op::DropDefault, op::AddConstraint, op::DropConstraint, op::RenameObject, op::Drop>() &&
+           !action.is<op::CreateTableAs, op::SelectInto>();
+  };
+  return std::ranges::all_of(step.analyses.distinct(), [&](const migration::Analysis& analysis) {
+    return std::ranges::all_of(analysis.actions, is_definition);
+  });
+}
+
 // Whether a DO block has one of the words, also in its dynamic SQL.
 bool block_mentions(const migration::PlannedStep& step, const std::vector<std::string>& words) {
   return std::ranges::any_of(step.statements, [&](const migration::Statement& statement) {
@@ -31,7 +44,7 @@ void StepCounter::rehearse(std::unique_ptr<StepProbe> probe) {
   counting_.begin_rehearsal();
 }
 
-void StepCounter::begin(const migration::PlannedStep& step) {
+void StepCounter::begin(const migration::PlannedStep& step, bool builds_database) {
   if (current_ && current_->step == step.step && !is_one_transaction_) return;
   current_.emplace();
   current_->step = step.step;
@@ -41,7 +54,9 @@ void StepCounter::begin(const migration::PlannedStep& step) {
   can_roll_back_ = is_tool_step || step_has_action<migration::op::Savepoint, migration::op::Rollback>(step) ||
                    block_mentions(step, {"exception", "rollback"});
   if (step_has_action<migration::op::Truncate>(step)) note(Caveat::kTruncated);
-  counting_.start();
+  // A reading costs more than such a step, and test suites run hundreds of them.
+  const bool has_nothing_to_count = builds_database && is_one_transaction_ && !probe_ && only_defines_tables(step);
+  if (!has_nothing_to_count) counting_.start();
   if (is_tool_step) counting_.note_uncounted();  // the tool has its own sessions
   if (probe_) probe_->begin(step);
   began_ = db::Steady::now();

@@ -32,8 +32,8 @@ class StepCounter {
   // Makes the later reports those of a rehearsal.
   void rehearse(std::unique_ptr<StepProbe> probe);
 
-  // Continues the report if the same step is being resumed.
-  void begin(const migration::PlannedStep& step);
+  // Continues the report if the same step is being resumed. `builds_database`: the run began without tables.
+  void begin(const migration::PlannedStep& step, bool builds_database);
   void note(Caveat caveat);
   // Leaves another tool's history table out of the reports. `table` is as SQL spells it.
   void leave_out(const std::string& table);
