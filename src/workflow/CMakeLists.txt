@@ -11,9 +11,10 @@ syzygy_library(syzygy_workflow_portable
   text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp
   edit/split_directory.cpp
   pending/foreseen_losses.cpp
-  check/java_checks.cpp check/repeatable_checks.cpp)
+  check/java_checks.cpp check/repeatable_checks.cpp
+  check/tenant_checks.cpp)
 target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
-  syzygy_migration_rules fmt::fmt)
+  syzygy_migration_rules syzygy_migration_tenants fmt::fmt)
 if(SYZYGY_PORTABLE)
   return()
 endif()
@@ -36,6 +37,13 @@ syzygy_library(syzygy_workflow
   release/recent_ids.cpp
   run/row_counts.cpp text/row_count_text.cpp
   repair/changed_rows.cpp
-  run/rehearsal.cpp)
+  run/rehearsal.cpp
+  tenants/tenant.cpp tenants/tenant_query.cpp tenants/tenant_url.cpp
+  tenants/combined.cpp tenants/repairs.cpp tenants/visit.cpp
+  tenants/guards.cpp
+  pending/migration_files.cpp tenants/goal.cpp tenants/stored_directory.cpp tenants/lead.cpp tenants/pass_lock.cpp tenants/tenant_claim.cpp
+  tenants/tenant_plan.cpp tenants/follower.cpp tenants/pass_log.cpp tenants/census.cpp tenants/fleet.cpp tenants/fleet_target.cpp
+  tenants/migrate_tenants.cpp
+  tenants/abandonment.cpp tenants/tenant_copies.cpp tenants/lead_table.cpp tenants/survey.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
   syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_rehearsal syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

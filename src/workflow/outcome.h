@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +34,14 @@ enum class Outcome : std::uint8_t {
   kReplicaBehind,
 };
 
+struct TenantsOutcome {
+  std::size_t total = 0;
+  std::size_t behind = 0;  // including the failed ones
+  std::vector<std::string> failed;
+  std::size_t steps_done = 0;                                     // by this process, in all tenants together
+  std::map<std::string, std::vector<applier::StepReport>> steps;  // those that have written rows, by tenant
+};
+
 struct Ended {
   int exit_code = kExitOk;  // an ExitCode, or the exit code of the command of `exec`
   Outcome outcome = Outcome::kFailed;
@@ -48,6 +57,7 @@ struct Ended {
   std::size_t steps_done = 0;  // of this process's plan, by any party, including a prefix before the last round
   std::vector<std::string> pending = {};
   std::vector<applier::StepReport> steps = {};  // that this process has run
+  std::optional<TenantsOutcome> tenants = std::nullopt;
 
   [[nodiscard]] bool is_applied() const { return outcome == Outcome::kApplied || outcome == Outcome::kAlreadyApplied; }
 };

@@ -10,13 +10,14 @@
 #include "workflow/run/direct.h"
 #include "workflow/run/rehearsal.h"
 #include "workflow/run/usage_veto.h"
+#include "workflow/tenants/migrate_tenants.h"
 
 namespace syzygy::cli {
 namespace {
 
 Attempt<void> require_settings(const Context& context, const MigrateArgs& args) {
   const Settings& s = context.settings;
-  if (s.local) return require_project(context);
+  if (s.local || !s.tenant.empty()) return require_project(context);
   if (s.target.empty() && s.party.empty() && !args.plan_only && !args.break_glass) {
     return exit_with(
         kExitUsage,
@@ -39,9 +40,26 @@ Exit rehearse(const Context& context, const MigrateArgs& args) {
                      "--rehearse cannot be combined with --local, --break-glass or --dry-run; remove either");
   SYZYGY_TRY(require_project(context));
   end_on_signal(false);
-  const workflow::Ended ended = SYZYGY_TRY(run_rehearsal(context));
+  workflow::Config config = context.config;
+  if (!config.tenants.empty()) config = SYZYGY_TRY(rehearsed_tenant(context));
+  const workflow::Ended ended = SYZYGY_TRY(run_rehearsal(context.workflow::Context::with(config)));
   print_rehearsal(context.settings, ended);
   return finish(context, ended);
+}
+
+Exit migrate_with_tenants(const Context& context, const MigrateArgs& args, workflow::Migrations& lead) {
+  if (args.plan_only) {
+    const auto current = SYZYGY_TRY(preview_tenants(context, args, lead));
+    return show_plan(context, lead.describe(), current.plan);
+  }
+  end_on_signal(false);
+  std::shared_ptr<Client> client;
+  const workflow::Connect connect = [&]() -> Attempt<std::shared_ptr<Client>> {
+    if (client == nullptr) client = SYZYGY_TRY(open_client(context));
+    return client;
+  };
+  auto ended = SYZYGY_TRY(migrate_tenants(context, args, connect, lead));
+  return finish_direct(context, std::move(ended));
 }
 
 }  // namespace
@@ -59,6 +77,7 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
   if (!why.empty()) return exit_with(kExitUsage, why);
   auto opened = SYZYGY_TRY(from_plan(
       workflow::Migrations::open(context, args.plan_only ? workflow::Reach::kToRead : workflow::Reach::kWithRetries)));
+  if (!s.tenants.empty() || !s.tenant.empty()) return migrate_with_tenants(context, args, opened);
   if (args.plan_only) {
     auto current = SYZYGY_TRY(from_plan(opened.read_plan()));
     if (const auto java = opened.check_java(current.snapshot); !java) context.reporter.warn(java.error().message);
@@ -71,7 +90,7 @@ Exit run_command(const Context& context, const MigrateArgs& args) {
   SYZYGY_TRY(workflow::refuse_rehearsal_copy(opened.target()));
   // The client connects in the background while the database is read.
   const auto client = SYZYGY_TRY(open_client(context));
-  return finish(context, run_coordinated(context, args, client, std::move(opened)));
+  return finish(context, run_coordinated(context, args, client, opened));
 }
 
 }  // namespace syzygy::cli

@@ -56,6 +56,14 @@ const char* outcome_name(workflow::Outcome outcome) {
   return "unknown";
 }
 
+void add_tenants_outcome(const workflow::TenantsOutcome& tenants, boost::json::object& result) {
+  result["tenants"] =
+      boost::json::object{{"total", tenants.total}, {"behind", tenants.behind}, {"failed", tenants.failed.size()}};
+  result["failed_tenants"] = boost::json::array(tenants.failed.begin(), tenants.failed.end());
+  boost::json::object& steps = result["tenant_steps"].emplace_object();
+  for (const auto& [name, reports] : tenants.steps) steps[name] = step_reports_json(reports, false);
+}
+
 }  // namespace
 
 int finish(const Context& context, const workflow::Ended& ended) {
@@ -76,6 +84,7 @@ int finish(const Context& context, const workflow::Ended& ended) {
       {"steps_done", ended.steps_done},
   };
   if (settings.command != "exec") result["steps"] = step_reports_json(ended.steps, settings.rehearse);
+  if (ended.tenants) add_tenants_outcome(*ended.tenants, result);
   if (!settings.regions.empty()) result["pending"] = boost::json::array(ended.pending.begin(), ended.pending.end());
   if (ended.exit_code != kExitOk) {
     Error error = workflow::plain_error(message);

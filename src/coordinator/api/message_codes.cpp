@@ -44,6 +44,8 @@ constexpr Sentence kSentences[] = {
     {"APPLY_TIMEOUT", "stopped after --apply-timeout {limit}, rolled back"},
     {"STEP_NOT_PENDING", "step {step} is no longer pending in this database, and was not run"},
     {"STEP_IN_USE", "step {step} was held by --unused-for, and was not run"},
+    {"TENANTS_FAILED", "the lead did not run step {step}, because {count} of its tenants failed[, beginning with {object}]"},
+    {"TENANTS_NOT_READY", "the lead did not run step {step}, because its tenants are not ready; see the applier's output"},
     {"STEP_PARTLY_APPLIED", "step {step} may be partly applied: it runs outside a transaction, and its connection was lost"},
     {"CONNECTION_UNSTABLE", "the connection was lost {count} times during step {step}, and the step was rolled back each time"},
     {"PLAN_DIFFERS", "the pending migrations differ from the round's remaining steps; nothing was run"},

@@ -206,6 +206,9 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
                          {application_}});
       queries.push_back({compare_tables_sql(*visibility), {application_}});
     }
+    queries.push_back({"select what from " + t("audit") +
+                           " where application = $1 and what in ($2, 'rebind', 'copied') order by seq + 0 desc limit 1",
+                       {application_, std::string(kLeadEntry)}});
   }
   auto all = db_.query_all(queries);
   if (!all) {
@@ -223,6 +226,7 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
   SYZYGY_TRY(version_from(rows[1]));
   contents.fence = fence_from(rows[2]);
   if (!contents.fence) return contents;
+  contents.leads_tenants = !rows.back().empty() && rows.back()[0][0] == kLeadEntry;
   contents.applied = applied_from(rows[3]);
   contents.recent = recent_from(rows[4]);
   contents.begun = begun_from(rows[5]);

@@ -83,6 +83,7 @@ class Ledger {
     // The schema, if its tables are not those that write_tables() recorded. Meaningless in a copied database.
     std::string restored_schema;
     bool tables_unrecorded = false;
+    bool leads_tenants = false;
     db::Rows also;
   };
   // Everything that a plan needs, and the rows of `also`, in one round trip. REQUIRES: a transaction, but no version().

@@ -177,6 +177,7 @@ struct Snapshot {
   // applied since.
   std::vector<StepId> recorded_ahead = {};
   bool tables_unrecorded = false;  // a restore of the schema might go unnoticed until Target::record_tables()
+  bool leads_tenants = false;      // see kLeadEntry
 
   // It has no history, and no table, type or function of any application.
   [[nodiscard]] bool is_of_empty_database() const {
@@ -218,6 +219,9 @@ inline constexpr std::string_view kBeganAmended = "begin-amended";
 inline constexpr std::string_view kDeploymentEntry = "deployment";
 // Older ones are not read, so `migrate` may ask about a rollback to their release.
 inline constexpr std::size_t kDeploymentsReadMax = 512;
+
+// The AuditEntry::what that marks the lead of tenants, until it is rebound or copied. It is stored, so never change it.
+inline constexpr std::string_view kLeadEntry = "lead";
 
 // A manual action, such as break-glass, accept or adopt.
 struct AuditEntry {

@@ -19,6 +19,7 @@
 #include "workflow/pending/amended_steps.h"
 #include "workflow/pending/half_finished.h"
 #include "workflow/pending/local_database.h"
+#include "workflow/pending/migration_files.h"
 #include "workflow/pending/pending_java.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/pending/steps_checks.h"
@@ -48,6 +49,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.password_command = config.password_command;
   options.quit = context.quit;
   options.records_ahead = config.migrates_at_startup.value_or(false);
+  options.is_tenant_schema = config.lead != nullptr && config.application != config.lead->application;
   options.reads_only = reach == Reach::kToRead;
   if (reach == Reach::kWithRetries) {
     options.reach_within = config.connect_timeout;
@@ -119,6 +121,21 @@ std::optional<Error> refuses_orphans(const std::vector<migration::OrphanedSteps>
   return std::nullopt;
 }
 
+// The ID of a repeatable migration depends on the values of its placeholders, and a tenant must use the lead's.
+void identify_like_lead(std::vector<migration::Migration>& directory,
+                        const std::vector<migration::Migration>& of_lead) {
+  std::map<std::string, const migration::Migration*> by_path;
+  for (const migration::Migration& file : of_lead) {
+    if (file.repeatable) by_path.emplace(file.up.path, &file);
+  }
+  for (migration::Migration& file : directory) {
+    const auto found = by_path.find(file.up.path);
+    if (found == by_path.end()) continue;
+    file.id = found->second->id;
+    file.up.content = found->second->up.content;
+  }
+}
+
 }  // namespace
 
 std::map<std::string, std::string> placeholders_of_url(const Config& config) {
@@ -136,48 +153,96 @@ std::map<std::string, std::string> placeholders_of_url(const Config& config) {
 
 Result<Migrations> Migrations::open(const Context& context, Reach reach) {
   const Config& config = context.config;
-  Migrations migrations;
-  migrations.request_ = plan_request(config);
-  migrations.local_ = config.local;
-  migrations.request_.quit = context.quit;
   std::vector<std::string> notes;
   const migration::SourceOptions source = source_options(config, &notes);
   auto listing = migration::list_directory(config.dir, source);
-  auto directory = listing ? migration::read_listing(*listing, source) : std::unexpected(listing.error());
+  auto files = listing ? read_migration_files(std::move(*listing), source) : std::unexpected(listing.error());
   for (const std::string& note : notes) context.reporter.info(note);
-  if (!directory && directory.error().reason == "MIGRATIONS_EMPTY" && (config.local || config.database_from_url)) {
-    directory.error().message += ", or create the first migration with syzygy new NAME";
+  if (!files && files.error().reason == "MIGRATIONS_EMPTY" && (config.local || config.database_from_url)) {
+    files.error().message += ", or create the first migration with syzygy new NAME";
   }
-  if (!directory) return std::unexpected(directory.error());
-  migrations.directory_ = std::move(*directory);
-  for (const std::string& why : migration::unmatched(config.stages, migrations.directory_)) context.reporter.warn(why);
-  migrations.orphans_ = migration::orphaned_steps(*listing, source, migrations.directory_);
-  migration::Project project = migration::project_of(*listing, source);
-  listing = migration::Listing{};  // its texts may be large
-  migrations.format_ = project.format;
-  if (project.format == migration::kFlyway.name)
+  if (!files) return std::unexpected(files.error());
+  for (const std::string& why : migration::unmatched(config.stages, files->directory)) context.reporter.warn(why);
+  if (config.lead && files->names_connection) {
+    const auto of_lead = SYZYGY_TRY(migration::read_listing(files->listing, source_options(*config.lead, nullptr)));
+    identify_like_lead(files->directory, of_lead);
+  }
+  Migrations migrations;
+  if (!config.tenants.empty()) migrations.files_ = std::make_shared<const MigrationFiles>(*files);
+  files->listing = migration::Listing{};  // its texts may be large
+  migrations.directory_ = std::move(files->directory);
+  migrations.orphans_ = std::move(files->orphans);
+  if (files->project.format == migration::kFlyway.name)
     migrations.java_ = migration::find_java_migrations(config.dir, source.dialect, config.left_out);
-  migrations.options_ = target_options(context, reach);
-  migrations.options_.schemas = schemas_for(context, project);
-  migrations.options_.new_table = history::new_table_for(project, migrations.directory_, dialect_of(config.database),
-                                                         schema_in_address(config).has_value());
-  migrations.tool_rules_ = tool_step_rules(config);
-  SYZYGY_TRY(add_captured_tool(config, migrations.directory_, migrations.options_));
+  SYZYGY_TRY(migrations.connect(context, files->project, reach));
+  return migrations;
+}
+
+Result<Migrations> Migrations::open(const Context& context, const MigrationFiles& files, Reach reach) {
+  Migrations migrations;
+  if (files.names_connection) {
+    migrations.directory_ = SYZYGY_TRY(migration::read_listing(files.listing, source_options(context.config, nullptr)));
+    identify_like_lead(migrations.directory_, files.directory);
+  } else {
+    migrations.directory_ = files.directory;
+  }
+  migrations.orphans_ = files.orphans;
+  SYZYGY_TRY(migrations.connect(context, files.project, reach));
+  return migrations;
+}
+
+Result<void> Migrations::connect(const Context& context, const migration::Project& project, Reach reach) {
+  const Config& config = context.config;
+  request_ = plan_request(config);
+  request_.quit = context.quit;
+  local_ = config.local;
+  may_lead_ = !config.tenants.empty() || config.rehearse;
+  format_ = project.format;
+  options_ = target_options(context, reach);
+  options_.schemas = schemas_for(context, project);
+  options_.new_table =
+      history::new_table_for(project, directory_, dialect_of(config.database), schema_in_address(config).has_value());
+  tool_rules_ = tool_step_rules(config);
+  SYZYGY_TRY(add_captured_tool(config, directory_, options_));
   const bool may_create = config.local && reach == Reach::kWithRetries && config.revert_to.empty();
-  migrations.target_ = SYZYGY_TRY(may_create ? open_or_create(context, migrations.options_)
-                                             : applier::open_target(config.database, migrations.options_));
-  migrations.repeatables_ = std::make_unique<Repeatables>(context, *migrations.target_);
-  if (project.format == migration::kFlyway.name && migrations.options_.schemas.first.empty()) {
-    migrations.default_schema_ =
-        SYZYGY_TRY(DefaultSchemaCheck::read(*migrations.target_, config, source, migrations.directory_));
+  target_ =
+      SYZYGY_TRY(may_create ? open_or_create(context, options_) : applier::open_target(config.database, options_));
+  repeatables_ = std::make_unique<Repeatables>(context, *target_);
+  if (project.format == migration::kFlyway.name && options_.schemas.first.empty()) {
+    default_schema_ =
+        SYZYGY_TRY(DefaultSchemaCheck::read(*target_, config, source_options(config, nullptr), directory_));
   }
   const auto shares = [](const migration::Migration& one) { return !one.number.empty() && one.id.value != one.number; };
   // Not every command goes on to plan.
-  if (std::ranges::any_of(migrations.directory_, shares) || migration::has_steps_files(migrations.directory_)) {
-    const auto snapshot = SYZYGY_TRY(migrations.target_->snapshot());
-    migration::match_history(migrations.directory_, history::applied_steps(snapshot));
+  if (reach == Reach::kToClaim) return {};
+  if (std::ranges::any_of(directory_, shares) || migration::has_steps_files(directory_)) {
+    const auto snapshot = SYZYGY_TRY(target_->snapshot());
+    migration::match_history(directory_, history::applied_steps(snapshot));
   }
-  return migrations;
+  return {};
+}
+
+Result<std::vector<history::BackfillRecord>> Migrations::incomplete_backfills(const history::Snapshot& snapshot) {
+  std::vector<history::BackfillRecord> incomplete = snapshot.backfills;
+  const auto is_background = [](const migration::Migration& file) {
+    return file.up.backfill && file.up.backfill->background;
+  };
+  if (followers_ == nullptr || request_.revert_to || std::ranges::none_of(directory_, is_background)) return incomplete;
+  const history::StepStates states(snapshot);
+  auto of_tenants = SYZYGY_TRY(followers_->incomplete_backfills());
+  for (history::BackfillRecord& backfill : of_tenants) {
+    if (!states.is_applied(backfill.step.id)) continue;
+    // It is complete in the lead, where an edited file must not make it pending again.
+    if (const migration::Migration* file = migration::find_migration(directory_, backfill.step.id))
+      backfill.step.content = file->up.content;
+    incomplete.push_back(std::move(backfill));
+  }
+  return incomplete;
+}
+
+Result<bool> Migrations::holds_data(const migration::ObjectName& table, const std::string& column) {
+  if (SYZYGY_TRY(target_->holds_data(table, column))) return true;
+  return followers_ == nullptr ? false : followers_->holds_data(table, column);
 }
 
 Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snapshot,
@@ -192,7 +257,9 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   request.first_deployment = snapshot.first_deployment;
   if (request.first_deployment) request.first_deployment->lacked_from = lacked_from_;
   request.server_version = snapshot.server_version;
-  request.backfills = history::incomplete_backfills(snapshot);
+  const auto backfills = SYZYGY_TRY(incomplete_backfills(snapshot));
+  request.backfills.emplace();
+  for (const history::BackfillRecord& backfill : backfills) request.backfills->push_back(backfill.for_planner());
   if (migration::may_wait_for_backfill(directory_, applied, *request.backfills)) {
     request.definitions = SYZYGY_TRY(target_->definitions());
   }
@@ -206,7 +273,7 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
       if (one.backfill && one.backfill->background) seen_.queued = one.step;
     }
   }
-  seen_.incomplete |= !snapshot.backfills.empty() || seen_.queued.has_value();
+  seen_.incomplete |= !backfills.empty() || seen_.queued.has_value();
   seen_.waiting |= plan && !plan->waiting.empty();
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
@@ -288,7 +355,15 @@ Result<CurrentPlan> Migrations::read_plan_to_apply() {
   return current;
 }
 
-Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) const {
+Result<void> Migrations::check_applicable(const migration::MigrationPlan& plan) {
+  if (leads_tenants_ && !may_lead_ && !plan.steps.empty()) {
+    return failure(ErrorCode::kFailedPrecondition, "TENANTS_MISSING",
+                   describe() +
+                       " is the lead of tenants, which this run would leave behind. Nothing was applied. Set tenants "
+                       "in syzygy.toml, or SYZYGY_TENANTS." +
+                       (local_ ? "" : "\nIf it no longer has tenants, run: " + options_.rebind_command));
+  }
+  if (followers_ != nullptr) SYZYGY_TRY(followers_->admit(*this, plan));
   SYZYGY_TRY(migration::check_stage_order(plan, options_.command_flags));
   return migration::check_tool_steps(plan, directory_, tool_rules_);
 }
@@ -305,7 +380,9 @@ Result<void> Migrations::await_replicas(const Context& context) {
 Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
   history_empty_ = snapshot.applied.empty();
   tables_unrecorded_ = snapshot.tables_unrecorded;
+  leads_tenants_ = snapshot.leads_tenants;
   migration::match_history(directory_, history::applied_steps(snapshot));
+  corrected_ = !migration::harmless_corrections(directory_, history::applied_steps(snapshot)).empty();
   if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }

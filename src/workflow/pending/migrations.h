@@ -28,23 +28,52 @@ namespace syzygy::workflow {
 
 // A pipeline may start before its database, as before its daemon, and waits for --connect-timeout. A command that only
 // inspects the database reports that at once. kToRead is kOnce for a command that writes nothing, whose errors
-// therefore advise no privilege to write.
-enum class Reach : std::uint8_t { kOnce, kWithRetries, kToRead };
+// therefore advise no privilege to write. kToClaim is kOnce for a caller that reads the history with its claim.
+enum class Reach : std::uint8_t { kOnce, kWithRetries, kToRead, kToClaim };
 
 struct CurrentPlan {
   history::Snapshot snapshot;
   migration::MigrationPlan plan;
 };
 
+class Migrations;
+class Fleet;            // tenants/fleet.h
+struct MigrationFiles;  // migration_files.h
+
+// What the plan of a lead must know about its tenants.
+class Followers {
+ public:
+  virtual ~Followers() = default;
+  virtual Fleet& fleet() = 0;
+  virtual Result<void> admit(Migrations& lead, const migration::MigrationPlan& plan) = 0;
+  // One record for each background backfill that is incomplete in any of them.
+  virtual Result<std::vector<history::BackfillRecord>> incomplete_backfills() = 0;
+  virtual Result<bool> holds_data(const migration::ObjectName& table, const std::string& column) = 0;
+};
+
 class Migrations {
  public:
   // Errors: those of read_directory() and open_target(). plan_exit_code() maps them to 65 or 66.
   static Result<Migrations> open(const Context& context, Reach reach = Reach::kOnce);
+  // For a tenant, without reading the directory again.
+  static Result<Migrations> open(const Context& context, const MigrationFiles& files, Reach reach = Reach::kOnce);
+  // Null without Config::tenants.
+  [[nodiscard]] const std::shared_ptr<const MigrationFiles>& files() const { return files_; }
+
+  // Makes the following plans cover the tenants, which must outlive them. Null: no longer.
+  void set_followers(Followers* followers) { followers_ = followers; }
+  [[nodiscard]] Fleet* fleet() { return followers_ == nullptr ? nullptr : &followers_->fleet(); }
+  // Those of the snapshot, and those that are incomplete only in a tenant.
+  Result<std::vector<history::BackfillRecord>> incomplete_backfills(const history::Snapshot& snapshot);
+  // As Target::holds_data(), here or in any tenant.
+  Result<bool> holds_data(const migration::ObjectName& table, const std::string& column);
 
   // Fails, with a suggested command, if another tool's history has not been adopted, or if the history belongs to
   // another target or schema.
   Result<history::Snapshot> read_history();
-  // The same, and computes the plan.
+  // Those checks alone.
+  Result<void> accept_history(const history::Snapshot& snapshot);
+  // As read_history(), and computes the plan.
   Result<CurrentPlan> read_plan();
   // The same with every pending step, whatever its stage and whatever it waits for.
   Result<CurrentPlan> read_remaining_plan();
@@ -92,7 +121,7 @@ class Migrations {
   // Whether deferred steps are listed in the history of the directory's own tool.
   [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
   // The checks of a plan that is about to be applied.
-  [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan) const;
+  [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan);
   [[nodiscard]] Result<void> check_java(const history::Snapshot& snapshot) const;  // see pending_java.h
   // Rewrites a message's advice in the terms of the tool that owns the directory.
   [[nodiscard]] std::string in_tool_syntax(const std::string& message) const;
@@ -100,7 +129,7 @@ class Migrations {
   [[nodiscard]] std::string failure_text(const StepId& step, const applier::StepFailed& failed) const;
 
  private:
-  Result<void> accept_history(const history::Snapshot& snapshot);
+  Result<void> connect(const Context& context, const migration::Project& project, Reach reach);
   [[nodiscard]] Result<CurrentPlan> plan_for(history::Snapshot snapshot);
 
   std::unique_ptr<applier::Target> target_;
@@ -113,6 +142,10 @@ class Migrations {
   std::string format_;
   DefaultSchemaCheck default_schema_;
   std::unique_ptr<Repeatables> repeatables_;  // refers to target_
+  std::shared_ptr<const MigrationFiles> files_;
+  Followers* followers_ = nullptr;
+  bool may_lead_ = false;       // the settings account for any tenants
+  bool leads_tenants_ = false;  // as in the last snapshot
   SeenBackfills seen_;
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read

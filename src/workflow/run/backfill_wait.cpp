@@ -12,6 +12,7 @@ namespace syzygy::workflow {
 namespace {
 
 constexpr Duration kBackfillPollEvery{500};
+constexpr Duration kTenantBackfillsPollEvery{3'000};  // each poll connects to every shard
 
 bool stop_waiting(Ended& ended, int code, Outcome outcome, std::string message) {
   ended.exit_code = code;
@@ -43,6 +44,20 @@ void name_incomplete(Ended& ended, const history::Snapshot& snapshot, const Migr
   }
 }
 
+Result<history::Snapshot> snapshot_with_all_backfills(Migrations& migrations) {
+  auto snapshot = SYZYGY_TRY(migrations.target().snapshot());
+  snapshot.backfills = SYZYGY_TRY(migrations.incomplete_backfills(snapshot));
+  return snapshot;
+}
+
+history::Snapshot without_backfills_of_tenants(history::Snapshot snapshot) {
+  const history::StepStates states(snapshot);
+  std::erase_if(snapshot.backfills, [&](const history::BackfillRecord& backfill) {
+    return backfill.background && states.is_applied(backfill.step.id);
+  });
+  return snapshot;
+}
+
 }  // namespace
 
 bool BackfillWait::runs_again(Ended& ended) {
@@ -61,7 +76,7 @@ bool BackfillWait::runs_again(Ended& ended) {
 bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
   const migration::CommandFlags flags = command_flags(context_.config);
   if (!seen.waiting) {
-    const auto snapshot = migrations_.target().snapshot();
+    const auto snapshot = snapshot_with_all_backfills(migrations_);
     if (!snapshot) return false;
     if (seen.queued && !history::is_done(*snapshot, *seen.queued)) return true;  // lost in a failover
     name_incomplete(ended, *snapshot, migrations_, flags);
@@ -76,7 +91,7 @@ bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
       return stop_waiting(ended, kExitSignalBase + signal, Outcome::kLeft, "interrupted while waiting for a backfill");
     }
     const bool over = BootClock::now() >= until_;
-    const auto snapshot = migrations_.target().snapshot();
+    const auto snapshot = snapshot_with_all_backfills(migrations_);
     if (!snapshot) {
       if (over) return stop_waiting(ended, kExitDatabase, Outcome::kPlanFailed, snapshot.error().message);
       context_.reporter.warn(snapshot.error().message);
@@ -90,7 +105,7 @@ bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
       });
     };
     if (!plan || sizes != planned_for || awaited() == snapshot->backfills.end()) {
-      auto made = migrations_.plan(*snapshot, flags);
+      auto made = migrations_.plan(without_backfills_of_tenants(*snapshot), flags);
       if (!made) return stop_waiting(ended, plan_exit_code(made.error()), Outcome::kPlanFailed, made.error().message);
       plan = std::move(*made);
       planned_for = sizes;
@@ -100,7 +115,7 @@ bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
       name_incomplete(ended, *snapshot, migrations_, flags);
       return false;
     }
-    // Without steps, the plan waits only for backfills of this snapshot.
+    if (awaited() == snapshot->backfills.end()) continue;  // a tenant has queued it since the snapshot
     const history::BackfillRecord& backfill = *awaited();
     const std::string text = waiting_text(*plan, backfill, cause_of(backfill, migrations_, flags));
     if (backfill.state() == history::BackfillState::kCancelled)
@@ -121,7 +136,8 @@ bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
       report_at = BootClock::now() + applier::kReportIntervalMax;
     }
     context_.reporter.show(progress_bar(backfill));
-    static_cast<void>(db::pause(kBackfillPollEvery, context_.quit));
+    static_cast<void>(
+        db::pause(migrations_.fleet() == nullptr ? kBackfillPollEvery : kTenantBackfillsPollEvery, context_.quit));
   }
 }
 

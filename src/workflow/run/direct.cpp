@@ -18,6 +18,7 @@
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/row_counts.h"
 #include "workflow/run/tool_history.h"
+#include "workflow/tenants/fleet_target.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
@@ -189,30 +190,22 @@ class DirectRun {
     if (!plan) return direct_end(plan.error());
     if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
     if (const std::string why = why_all_stages(config_, *plan); !why.empty()) context_.reporter.info(why);
-    applier::RunRequest request;
-    request.run.round = claim.round;
-    request.run.token = started.token;
-    request.run.incarnation = claim.incarnation;
-    request.run.who = (config_.rehearse ? "rehearsal: " : config_.local ? "local: " : "break-glass: ") + claim.who;
-    request.run.first_deployment = !plan->first_deployment_reason.empty() && plan->plan.stage == PlanStage::kAll;
-    request.run.empty_database = started.snapshot.is_of_empty_database();
-    request.run.new_relations = applier::new_relations(started.snapshot, plan->steps);
-    request.run.directory = migrations_.known();
-    request.plan = plan->plan.steps;
-    request.pending = plan->steps;
-    request.allow_filtered_rows = steps_allowing_filtered_rows(config_, migrations_.directory(), *plan);
-    request.keep = keep_modes(config_, migrations_.directory(), *plan, started.snapshot);
-    request.settle_max = database_wait_limit(config_);
+    history::RunInfo info;
+    info.round = claim.round;
+    info.token = started.token;
+    info.incarnation = claim.incarnation;
+    info.who = (config_.rehearse ? "rehearsal: " : config_.local ? "local: " : "break-glass: ") + claim.who;
+    const applier::RunRequest request =
+        direct_request(config_, std::move(info), migrations_.directory(), *plan, started.snapshot);
+    FleetTarget target(migrations_.target(), migrations_, request.plan);
     const bool has_clients = may_have_prepared_statements(config_, migrations_.directory(), *plan);
     RowCountReporter row_counts(context_, migrations_.target());
     const applier::RunSummary summary = applier::apply_steps(
-        migrations_.target(), request,
-        row_counts.added_to(reporting_observer(context_.reporter, plan->plan, has_clients)), context_.quit);
-    const std::string step = summary.index < plan->steps.size() ? plan->steps[summary.index].step.id.value : "";
-    Ended ended = std::visit(DirectEnding{context_, migrations_, step}, summary.ending);
-    ended.steps_done = summary.index;
-    ended.by_this_process = summary.index > 0;
+        target, request, row_counts.added_to(reporting_observer(context_.reporter, plan->plan, has_clients)),
+        context_.quit);
+    Ended ended = end_of_direct_run(context_, migrations_, *plan, summary);
     if (ended.exit_code != kExitOk) return ended;
+    target.finish(request.run, context_.quit, [] { return false; });
     if (config_.local && !plan->steps.empty()) warn_if_unwritten(plan->steps.back());
     ended.message =
         direct_summary(config_, *plan) +
@@ -266,6 +259,32 @@ bool is_edit_of_last(const Error& error, const history::Snapshot& snapshot, Migr
 
 }  // namespace
 
+applier::RunRequest direct_request(const Config& config, history::RunInfo run,
+                                   const std::vector<migration::Migration>& directory,
+                                   const migration::MigrationPlan& plan, const history::Snapshot& claimed) {
+  applier::RunRequest request;
+  request.run = std::move(run);
+  request.run.first_deployment = !plan.first_deployment_reason.empty() && plan.plan.stage == PlanStage::kAll;
+  request.run.empty_database = claimed.is_of_empty_database();
+  request.run.new_relations = applier::new_relations(claimed, plan.steps);
+  request.run.directory = history::known_steps(directory);
+  request.plan = plan.plan.steps;
+  request.pending = plan.steps;
+  request.allow_filtered_rows = steps_allowing_filtered_rows(config, directory, plan);
+  request.keep = keep_modes(config, directory, plan, claimed);
+  request.settle_max = database_wait_limit(config);
+  return request;
+}
+
+Ended end_of_direct_run(const Context& context, const Migrations& migrations, const migration::MigrationPlan& plan,
+                        const applier::RunSummary& summary) {
+  const std::string step = summary.index < plan.steps.size() ? plan.steps[summary.index].step.id.value : "";
+  Ended ended = std::visit(DirectEnding{context, migrations, step}, summary.ending);
+  ended.steps_done = summary.index;
+  ended.by_this_process = summary.index > 0;
+  return ended;
+}
+
 Result<Ended> run_direct(const Context& context, Migrations& migrations, const MigrateOptions& args,
                          const DirectPlanner& planner) {
   if (context.config.local) {  // before anything is written, and also if nothing is pending
@@ -300,8 +319,8 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
     SYZYGY_TRY(migrations.check_java(snapshot));
     SYZYGY_TRY(migrations.check_applicable(*plan));
     if (!std::exchange(is_first_plan, false)) return plan;
-    SYZYGY_TRY(admit_release(context, migrations.directory(), *plan,
-                             std::bind_front(&applier::Target::holds_data, &migrations.target())));
+    SYZYGY_TRY(
+        admit_release(context, migrations.directory(), *plan, std::bind_front(&Migrations::holds_data, &migrations)));
     return plan;
   };
   auto ended = SYZYGY_TRY(run_direct(context, migrations, args, planner));

@@ -7,6 +7,7 @@
 
 #include <functional>
 
+#include "applier/applier.h"
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"
 
@@ -20,5 +21,13 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
                          const DirectPlanner& planner);
 // The same for the plan that the flags ask for.
 Result<Ended> run_direct(const Context& context, Migrations& migrations, const MigrateOptions& args);
+
+// For a whole plan under a claim of this process. `run` has that claim, and `who`. The result refers to `plan`.
+applier::RunRequest direct_request(const Config& config, history::RunInfo run,
+                                   const std::vector<migration::Migration>& directory,
+                                   const migration::MigrationPlan& plan, const history::Snapshot& claimed);
+// Why such a run has ended. A success has no message.
+Ended end_of_direct_run(const Context& context, const Migrations& migrations, const migration::MigrationPlan& plan,
+                        const applier::RunSummary& summary);
 
 }  // namespace syzygy::workflow

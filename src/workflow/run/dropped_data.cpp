@@ -31,14 +31,6 @@ bool wants_no_copy(const migration::Migration& file, Direction direction) {
   return original.down && migration::forbids_copies(*original.down);
 }
 
-// An operator who has paused the gate may be about to restore. Without an answer, that is assumed.
-bool may_be_paused(const Context& context, Client* client) {
-  if (context.config.local) return false;
-  if (client == nullptr) return true;
-  const auto seen = get_target(*client, context.config.target, context.within(kPauseAskedWithin));
-  return seen ? seen->target().has_paused() : seen.error().reason != "TARGET_UNKNOWN";
-}
-
 void remove_expired(const Context& context, dropped::CopySession& session, Client* client) {
   if (!dropped::has_expired_copies(session).value_or(false) || may_be_paused(context, client)) return;
   const auto removed = dropped::remove_expired_copies(session);
@@ -122,17 +114,18 @@ std::vector<std::string> arguments_after_revert(const std::vector<dropped::Copy>
   return {name, "--as", escape_controls(column == nullptr ? copy.table : column->name) + "_before"};
 }
 
+}  // namespace
+
 // A down migration brings back a table or column, but not its values. Those of a moved column it has to move back.
-void offer_restores(const Context& context, Migrations& migrations, dropped::CopySession& session) {
-  const Config& config = context.config;
-  const auto copies = dropped::list_copies(session);
-  const auto snapshot = migrations.target().snapshot();
-  if (!copies || !snapshot) return;
+std::vector<RestoreOffer> restore_offers(const Config& config, dropped::CopySession& session,
+                                         const std::vector<migration::AppliedStep>& applied) {
+  std::vector<RestoreOffer> offers;
+  const bool has_tenants = config.lead || !config.tenants.empty();
+  const auto copies = dropped::list_copies(session, has_tenants ? config.application : "");
+  if (!copies) return offers;
   std::vector<const dropped::Copy*> offered;
   for (const dropped::Copy& copy : *copies) {
-    const auto is_its_step = [&](const history::AppliedRow& row) {
-      return same_id(row.step.id, StepId{copy.migration});
-    };
+    const auto is_its_step = [&](const migration::AppliedStep& row) { return same_id(row.id, StepId{copy.migration}); };
     // One restore covers all change logs of a migration.
     const auto covers_it = [&](const dropped::Copy* other) {
       return other->is_change_log() && is_of_same_migration(copy, *other);
@@ -140,25 +133,34 @@ void offer_restores(const Context& context, Migrations& migrations, dropped::Cop
     if (copy.is_change_log() && (copy.changed_tables.empty() || std::ranges::any_of(offered, covers_it))) continue;
     if (copy.application == config.application && !copy.by_revert && copy.state == dropped::Copy::State::kKept &&
         copy.moves.empty() && is_in_revert_range(config, StepId{copy.migration}) &&
-        std::ranges::none_of(snapshot->applied, is_its_step))
+        std::ranges::none_of(applied, is_its_step))
       offered.push_back(&copy);
   }
   // Tables come first, because a column may refer to their rows.
   std::ranges::sort(offered, {}, [](const dropped::Copy* one) {
     return std::tuple(one->is_change_log(), one->has_lost_columns(), one);
   });
-  for (const dropped::Copy* const one : offered) {
-    const dropped::Copy& copy = *one;
-    const std::vector<std::string> arguments = arguments_after_revert(*copies, copy);
-    context.reporter.info(
-        "to restore the values that " + escape_controls(join_text(copy.objects(), ", ")) + " had before migration " +
-        escape_controls(migration::migration_id(StepId{copy.migration}).value) +
-        ", run: " + migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments) +
-        command_flags(config).target);  // for the commands that it suggests in turn
+  for (const dropped::Copy* const copy : offered) {
+    offers.push_back({copy->objects(), migration::migration_id(StepId{copy->migration}).value,
+                      arguments_after_revert(*copies, *copy)});
   }
+  return offers;
 }
 
-}  // namespace
+std::string offer_text(const Config& config, const RestoreOffer& offer) {
+  const migration::CommandFlags flags = command_flags(config);
+  return "to restore the values that " + escape_controls(join_text(offer.objects, ", ")) + " had before migration " +
+         escape_controls(offer.migration) +
+         ", run: " + migration::suggest(migration::suggested::kDroppedRestore, flags, offer.arguments) +
+         flags.target;  // for the commands that it suggests in turn
+}
+
+bool may_be_paused(const Context& context, Client* client) {
+  if (context.config.local) return false;
+  if (client == nullptr) return true;
+  const auto seen = get_target(*client, context.config.target, context.within(kPauseAskedWithin));
+  return seen ? seen->target().has_paused() : seen.error().reason != "TARGET_UNKNOWN";
+}
 
 db::ChangeOptions change_options(const Config& config) {
   db::ChangeOptions options{.time = config.keep_dropped, .bytes_max = config.keep_dropped_limit};
@@ -219,7 +221,11 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   auto session = dropped::CopySession::open(config.database, std::move(options));
   if (!session) return;
   if (config.revert_to.empty()) return remove_expired(context, *session, client);
-  if (ended.exit_code == kExitOk) offer_restores(context, migrations, *session);
+  if (ended.exit_code != kExitOk || migrations.fleet() != nullptr) return;  // see tenants/tenant_copies.h
+  const auto snapshot = migrations.target().snapshot();
+  if (!snapshot) return;
+  for (const RestoreOffer& offer : restore_offers(config, *session, history::applied_steps(*snapshot)))
+    context.reporter.info(offer_text(config, offer));
 }
 
 }  // namespace syzygy::workflow

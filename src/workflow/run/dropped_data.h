@@ -2,11 +2,16 @@
 #pragma once
 
 #include <map>
+#include <string>
 #include <vector>
 
 #include "client/cpp/client.h"
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"
+
+namespace syzygy::dropped {
+class CopySession;
+}  // namespace syzygy::dropped
 
 namespace syzygy::workflow {
 
@@ -21,6 +26,20 @@ std::map<StepId, applier::KeepOptions> keep_modes(const Config& config,
 
 // Why pending steps of either stage could not keep their copies. Empty if that cannot be found out.
 std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migrations& migrations);
+
+// A `dropped restore` that a revert has made useful.
+struct RestoreOffer {
+  std::vector<std::string> objects;
+  std::string migration;
+  std::vector<std::string> arguments;
+};
+// In the order in which to run them. Empty if the copies cannot be read.
+std::vector<RestoreOffer> restore_offers(const Config& config, dropped::CopySession& session,
+                                         const std::vector<migration::AppliedStep>& applied);
+std::string offer_text(const Config& config, const RestoreOffer& offer);
+
+// An operator who has paused the gate may be about to restore. Without an answer, that is assumed.
+bool may_be_paused(const Context& context, Client* client);
 
 // The last thing that `migrate` does. It warns of copies that deferred steps cannot take, names those that a revert has
 // made useful, and removes the expired ones and leftover keeping triggers. `client` is null without a daemon. It never

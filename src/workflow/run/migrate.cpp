@@ -161,7 +161,7 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
 }  // namespace
 
 Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                      Migrations migrations) {
+                      Migrations& migrations) {
   const bool reverts_post_deploy = advise_before_revert(context, migrations);
   Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
                                     : coordinate(context, args, client, migrations);

@@ -9,6 +9,6 @@
 namespace syzygy::workflow {
 
 Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                      Migrations migrations);
+                      Migrations& migrations);
 
 }  // namespace syzygy::workflow

@@ -22,6 +22,7 @@
 #include "workflow/run/row_counts.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
+#include "workflow/tenants/fleet_target.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/next_command.h"
@@ -73,7 +74,7 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
 Result<void> NativeRunner::admit(const CurrentPlan& current) {
   if (!admitted_) {
     SYZYGY_TRY(admit_release(context_, migrations_.directory(), current.plan,
-                             std::bind_front(&applier::Target::holds_data, &migrations_.target())));
+                             std::bind_front(&Migrations::holds_data, &migrations_)));
     admitted_ = true;
   }
   return veto_.watch(current.plan.steps, current.snapshot, migrations_.directory());
@@ -235,11 +236,13 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
   GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
   VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
+  FleetTarget fleet(target, migrations_, plan.steps, [&](const migration::PlannedStep& step) {
+    return gated.allows(request.run.round, step, stop.token());
+  });
   RowCountReporter row_counts(context_, migrations_.target());
-  const applier::RunSummary summary =
-      applier::apply_steps(target, request, row_counts.added_to(observer), stop.token());
+  const applier::RunSummary summary = applier::apply_steps(fleet, request, row_counts.added_to(observer), stop.token());
 
-  const bool between_steps = gated.end() || target.refusal();
+  const bool between_steps = gated.end() || target.refusal() || fleet.refusal();
   if (!fenced_ && (between_steps || applier::statements_have_ended(summary.ending)))
     static_cast<void>(migrations_.target().mark_ended(token, request.run.incarnation));
   if (gated.end()) {
@@ -253,7 +256,11 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
                        .timed_out = stop.timed_out(),
                        .severed = session_->must_stop() == Session::MustStop::kSevered};
   if (target.refusal()) return run_end_of_hold(at, *target.refusal());
+  if (fleet.refusal()) return run_end_of_tenants(at, *fleet.refusal());
   if (std::holds_alternative<applier::Completed>(summary.ending)) {
+    // The lead has the round's outcome now, so another party may end the round.
+    fleet.finish(request.run, stop.token(),
+                 [&] { return !stop.timed_out() && session_->must_stop() == Session::MustStop::kTokenLost; });
     completed_under_ = token;
     applied_.add(plan.steps);
   }

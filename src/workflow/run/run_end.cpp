@@ -160,4 +160,8 @@ RunEnd run_end_of_hold(const RunPosition& at, const std::string& why) {
   return report;
 }
 
+RunEnd run_end_of_tenants(const RunPosition& at, const CodedMessage& why) {
+  return failed_run(at, "the lead did not run step " + step_id(at) + ", because its tenants are not ready", why);
+}
+
 }  // namespace syzygy::workflow

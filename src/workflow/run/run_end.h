@@ -34,4 +34,7 @@ RunEnd run_end_of(const applier::RunEnding& ending, const RunPosition& at, const
 // not check.
 RunEnd run_end_of_hold(const RunPosition& at, const std::string& why);
 
+// For a step that the lead did not run, because of its tenants.
+RunEnd run_end_of_tenants(const RunPosition& at, const CodedMessage& why);
+
 }  // namespace syzygy::workflow

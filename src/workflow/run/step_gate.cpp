@@ -105,6 +105,14 @@ bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) c
   return own != nullptr && own->gate().yield();
 }
 
+bool GatedTarget::allows(const RoundId& round, const migration::PlannedStep& step, const std::stop_token& stop) {
+  const auto index = static_cast<std::size_t>(std::ranges::find(plan_, step.step) - plan_.begin());
+  GateAnswer answer =
+      ask_gate(context_, session_, round, {index, step.backfill.has_value(), backfills_before(step)}, stop);
+  if (auto* end = std::get_if<RunEnd>(&answer)) end_ = std::move(*end);
+  return std::holds_alternative<StepAllowed>(answer);
+}
+
 applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
                                              const applier::ApplyOptions& options, const applier::OnProgress& progress,
                                              std::stop_token stop) {

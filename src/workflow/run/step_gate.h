@@ -45,6 +45,9 @@ class GatedTarget final : public applier::StepTarget {
     return target_.settle(run, step, wait_max, progress, std::move(stop));
   }
 
+  // Only asks the gate.
+  bool allows(const RoundId& round, const migration::PlannedStep& step, const std::stop_token& stop);
+
   // Set if the gate has ended the run. It replaces the result of that step.
   [[nodiscard]] const std::optional<RunEnd>& end() const { return end_; }
 

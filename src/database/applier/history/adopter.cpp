@@ -90,7 +90,11 @@ Result<Adoption> HistoryAdopter::adopt(const std::vector<history::KnownStep>& di
         return Result<Adoption>{std::unexpected(step_runs(db_.describe(), "adopt"))};
       }
     }
-    if (snap.other_schema && snap.other_schema->restored) return adopt_restored(snap, directory, at, who);
+    // A new tenant may have the name of a deleted one.
+    const bool starts_anew =
+        snap.other_schema && !snap.other_schema->surviving_history.empty() && at && at->value == "zero";
+    if (starts_anew || (snap.other_schema && snap.other_schema->restored))
+      return adopt_restored(snap, directory, at, who);
     if (!snap.applied.empty()) {
       const auto matches = [&](const auto& one) { return at && same_id(one.id, *at); };
       const auto mark = std::ranges::find_if(snap.begun, matches);

@@ -78,7 +78,14 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
   auto foreign = SYZYGY_TRY(history::read_foreign(db_, read.also, options_.schemas));
   history::Snapshot snap;
   snap.foreign = std::move(foreign);
-  if (options_.captured_table) snap.captured = SYZYGY_TRY(history::read_captured_table(db_, *options_.captured_table));
+  if (auto table = options_.captured_table) {
+    // A new tenant's search path would find the lead's table.
+    if (options_.is_tenant_schema && table->schema.empty()) {
+      const auto schema = SYZYGY_TRY(db_.query(db_.default_schema().sql));
+      table->schema = schema.front().front();
+    }
+    snap.captured = SYZYGY_TRY(history::read_captured_table(db_, *table));
+  }
   tool_history_.cache("", snap);
   if (read.has_tables && read.applied.empty() && !snap.foreign.empty()) {
     SYZYGY_TRY(ignore_tables_of_others(snap.foreign));
@@ -94,6 +101,7 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
     snap.target = fence.target;
     snap.claim = fence.claim;
     snap.last_outcome = std::move(read.last_outcome);
+    snap.leads_tenants = read.leads_tenants;
     snap.tables_unrecorded = read.tables_unrecorded;
     if (!read.other_schema && !read.restored_schema.empty())
       read.other_schema = {.recorded = read.restored_schema, .current = read.restored_schema, .restored = true};
@@ -129,7 +137,11 @@ db::Sql<std::optional<migration::FirstDeployment>> HistoryReader::read_first_dep
   } else {
     first.existing_objects = SYZYGY_TRY(db_.existing_objects());
   }
-  first.other_histories = SYZYGY_TRY(ledger_.histories_of_others());
+  if (options_.is_tenant_schema) {
+    first.existing_objects.emplace_back();  // stands for the other schemas, whose shared tables are in use
+  } else {
+    first.other_histories = SYZYGY_TRY(ledger_.histories_of_others());
+  }
   return first;
 }
 

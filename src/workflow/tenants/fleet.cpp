@@ -1,0 +1,278 @@
+#include "workflow/tenants/fleet.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/join.h"
+#include "base/reasons.h"
+#include "workflow/run/rollback_advice.h"
+#include "workflow/tenants/guards.h"
+#include "workflow/tenants/pass_lock.h"
+#include "workflow/text/backfill_report.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+std::unexpected<Failure> fleet_failure(int code, std::string reason, std::string message) {
+  return exit_with(code, failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message)).error());
+}
+
+activity::Tenants::Work tenants_work_of(const Config& config) {
+  using Work = activity::Tenants::Work;
+  if (!config.revert_to.empty()) return Work::kRevert;
+  return config.pre_deploy ? Work::kPreDeploy : config.post_deploy ? Work::kPostDeploy : Work::kOther;
+}
+
+}  // namespace
+
+Fleet::Fleet(const Context& context, const MigrateOptions& args, Connect connect, Lead& lead, TenantList list)
+    : context_(context), args_(args), connect_(std::move(connect)), lead_(lead) {
+  outcome_.total = list.tenants.size();
+  census_.list = std::move(list);
+  if (connect_ && !context.config.local && !args.break_glass && !is_sign_up()) activity_.emplace(context.config);
+}
+
+// ---- what the lead's plan needs to know
+
+Result<void> Fleet::admit(Migrations& lead, const migration::MigrationPlan& plan) {
+  return confine_plan(context_, census_.list, lead, plan);
+}
+
+Result<std::vector<history::BackfillRecord>> Fleet::incomplete_backfills() {
+  const Census census = SYZYGY_TRY(take_census(context_, lead_, false));
+  return incomplete_in_tenants(context_, census);
+}
+
+Result<bool> Fleet::holds_data(const migration::ObjectName& table, const std::string& column) {
+  for (const Tenant& tenant : census_.list.tenants) {
+    const Config config = SYZYGY_TRY(tenant_config(context_.config, tenant));
+    const auto target = SYZYGY_TRY(applier::open_target(config.database, target_options(context_.with(config))));
+    if (SYZYGY_TRY(target->holds_data(table, column))) return true;
+  }
+  return false;
+}
+
+// ---- which tenants need a visit
+
+// An application signs up a tenant with the same command in development, which must not bind that database to a target.
+bool Fleet::is_local() const {
+  const history::Snapshot& lead = lead_.snapshot();
+  return context_.config.local ||
+         (is_sign_up() && lead.target.empty() && lead.claim.round.value.starts_with(history::kLocalRoundPrefix));
+}
+
+// A sign-up needs no --target.
+std::string Fleet::target_name() const {
+  return context_.config.target.empty() ? lead_.snapshot().target : context_.config.target;
+}
+
+Fleet::Due Fleet::assess(std::size_t index, const Standing& standing) const {
+  const Config& config = context_.config;
+  const Surveyed& surveyed = census_.surveyed[index];
+  if (census_.list.tenants[index].unusable) return {index, true, false};
+  if (!config.revert_to.empty()) {
+    const auto is_reverted = [&](const StepId& id) {
+      return !history::is_repeatable(id) && is_in_revert_range(config, id);
+    };
+    return {index,
+            std::ranges::any_of(standing.surplus, is_reverted) ||
+                std::ranges::any_of(standing.surplus_records, is_reverted),
+            false};
+  }
+  const bool has_other_target = !surveyed.target.empty() && !config.local && surveyed.target != target_name();
+  const bool is_urgent = standing.lacks_pre_deploy || standing.has_other_text || standing.lacks_record ||
+                         surveyed.may_be_restored || has_other_target;
+  return {index, is_urgent || standing.lacks.has_value(), !is_urgent};
+}
+
+Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
+  const Config& config = context_.config;
+  SYZYGY_TRY(from_plan(lead_.refresh(pass.run)));
+  const auto goal = SYZYGY_TRY(from_plan(lead_.goal(pass.next_step())));
+  if (is_sign_up()) {  // its cost must not grow with the number of other tenants
+    census_.surveyed.resize(outcome_.behind = census_.list.tenants.size());
+    return std::vector<Due>(census_.surveyed.size(), Due{0, true, false});
+  }
+  census_ = SYZYGY_TRY(from_plan(take_census(context_, lead_, pass.run != nullptr)));
+  outcome_.total = census_.surveyed.size();
+  outcome_.behind = 0;
+  outcome_.failed.clear();
+  ahead_.clear();
+  step_ = pass.next != nullptr ? pass.next->step.id.value : "";
+  // A tenant that fails after one deployment must not prevent the next, or a rollback, if that has no migrations.
+  const bool leaves_post_deploy = config.pre_deploy && pass.run == nullptr;
+  std::map<const SurveyedSteps*, Standing> standings;
+  std::vector<Due> due;
+  for (std::size_t i = 0; i < census_.surveyed.size(); ++i) {
+    const Surveyed& surveyed = census_.surveyed[i];
+    const auto [known, is_first] = standings.try_emplace(surveyed.steps.get());
+    if (is_first) known->second = goal->standing_of(*surveyed.steps);
+    const Standing& standing = known->second;
+    const Due tenant = assess(i, standing);
+    if (tenant.is_behind) {
+      ++outcome_.behind;
+      if (step_.empty() && config.revert_to.empty() && standing.lacks && tenant.can_wait) step_ = standing.lacks->value;
+    } else if (!standing.surplus.empty()) {
+      if (ahead_.empty()) first_surplus_ = standing.surplus.front();
+      ahead_.push_back(census_.list.tenants[i].name);
+    }
+    const bool must_revoke = surveyed.has_open_claim && (pass.run != nullptr || !config.revert_to.empty());
+    if (must_revoke || (tenant.is_behind && !(tenant.can_wait && leaves_post_deploy))) due.push_back(tenant);
+  }
+  return due;
+}
+
+// ---- a pass
+
+// The history of a standby may be outdated.
+bool Fleet::is_observer() {
+  if (context_.config.voter_only && !is_sign_up()) return true;
+  const auto identity = lead_.target().identity(lead_.snapshot());
+  return identity && identity->standby;
+}
+
+Attempt<void> Fleet::level(const Pass& pass) {
+  std::vector<Due> due = SYZYGY_TRY(find_due(pass));
+  if (!due.empty() && pass.run == nullptr && is_observer()) {
+    return fleet_failure(
+        kExitElsewhere, kTenantsBehind,
+        behind_text() +
+            ", and this process only votes or reads from a standby. Run this command in a region that can apply.");
+  }
+  PassLock lock;
+  if (!due.empty() && !is_sign_up()) SYZYGY_TRY(lock.take(context_, pass.stop));
+  if (lock.has_waited() && !pass.stop.stop_requested()) due = SYZYGY_TRY(find_due(pass));
+  if (!due.empty()) return visit_all(pass, due);
+  if (outcome_.behind == 0) report_activity();
+  return {};
+}
+
+Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
+  Attempt<void> gate;  // stays closed for the rest of the pass
+  bool is_held = false;
+  FollowOptions options;
+  options.is_sign_up = is_sign_up();
+  if (args_.terminates_blocker) options.policy = applier::BlockedPolicy::kTerminate;
+  options.may_break_old_code = [&] {
+    if (gate) gate = check_pause();
+    is_held = !gate;
+    return gate;
+  };
+  options.on_progress = [this](const Tenant& tenant, const applier::Progress& progress) {
+    if (activity_ && progress.backfill != nullptr) activity_->backfill(to_activity(*progress.backfill), tenant.name);
+  };
+  Follower follower(lead_, census_.list, pass, std::move(options));
+  const bool reverts = !context_.config.revert_to.empty();
+  PassLog log(context_.reporter, !step_.empty() ? step_
+                                 : reverts      ? "the steps that the lead lacks"
+                                                : "the lead's steps");
+  const std::size_t steps_before = outcome_.steps_done;
+  std::vector<FailedTenant> failed;
+  Attempt<void> ended;
+  for (const Due& tenant : due) {
+    if (!gate && tenant.can_wait) continue;
+    const std::string& name = census_.list.tenants[tenant.index].name;
+    report_activity();
+    log.begin_tenant(name, outcome_.total - outcome_.behind, outcome_.total);
+    is_held = false;
+    const Attempt<void> visited = pass.stop.stop_requested() ? interruption() : visit(follower, log, tenant.index);
+    if (visited && tenant.is_behind) --outcome_.behind;
+    if (visited || (is_held && tenant.can_wait)) continue;
+    // An error of the lead is not this tenant's, and would recur for every other.
+    ended = pass.stop.stop_requested() ? interruption() : from_plan(lead_.refresh(pass.run));
+    if (!ended) break;
+    if (!tenant.is_behind) ++outcome_.behind;
+    outcome_.failed.push_back(name);
+    failed.push_back({name, visited.error()});
+  }
+  report_activity();
+  const bool has_news = !is_sign_up() && (outcome_.steps_done > steps_before || (!failed.empty() && !step_.empty()));
+  log.end(!has_news ? "" : reverts ? "reverted" : "applied", outcome_.total - outcome_.behind, outcome_.total);
+  if (!ended) return ended;
+  if (!failed.empty()) return std::unexpected(failure_of_tenants(failed));
+  if (!gate) gate.error().error.message.insert(0, behind_text() + ": ");
+  return gate;
+}
+
+Attempt<void> Fleet::visit(Follower& follower, PassLog& log, std::size_t index) {
+  const Tenant& tenant = census_.list.tenants[index];
+  Config config = SYZYGY_TRY(from_plan(tenant_config(context_.config, tenant)));
+  config.local = is_local();
+  config.target = config.local ? "" : target_name();
+  const Context context{config, log, context_.stop, context_.quit, context_.database};
+  Followed followed = follower.follow(context, tenant, census_.surveyed[index].token);
+  outcome_.steps_done += followed.steps_done;
+  for (applier::StepReport& report : followed.reports) {
+    if (!report.tables.empty()) outcome_.steps[tenant.name].push_back(std::move(report));
+  }
+  return followed.result;
+}
+
+// The lead has passed the release gate, so only an operator's pause still holds its step.
+Attempt<void> Fleet::check_pause() {
+  const Config& config = context_.config;
+  if (is_local() || args_.ignore_gate) return {};
+  const std::string unasked = "the lead has a post-deploy step, and only the daemon knows whether those are paused";
+  if (args_.break_glass) return exit_with(kExitGate, unasked + ". If they are not, pass --ignore-gate.");
+  const auto client = SYZYGY_TRY(connect_());
+  const auto seen = get_target(*client, target_name(), context_.call_bound());
+  if (!seen && seen.error().reason == "TARGET_UNKNOWN") return {};
+  if (!seen) return exit_with(exit_code(seen.error()), unasked + ": " + error_text(config, seen.error()));
+  // The pause after a revert concerns steps that the lead no longer has.
+  if (!seen->target().has_paused() || !seen->target().paused().steps().empty()) return {};
+  return fleet_failure(kExitGate, kTenantsPaused,
+                       "post-deploy migrations are paused. To resume them, as an operator, run: " +
+                           migration::suggest(migration::suggested::kPresence, command_flags(config),
+                                              {"gate", "--resume", "--target", target_name(), "--reason", "..."}));
+}
+
+// ---- reports
+
+std::string Fleet::behind_text() const {
+  return fmt::format("{} of {} {} behind the lead", outcome_.behind, quantity(outcome_.total, "tenant"),
+                     outcome_.behind == 1 ? "is" : "are");
+}
+
+std::unexpected<Failure> Fleet::interruption() const {
+  const int signal = context_.stop.signal();
+  return fleet_failure(signal != 0 ? kExitSignalBase + signal : kExitSevered, reasons::kStopped,
+                       "stopped while " + behind_text() + "; rerun this command to continue");
+}
+
+Attempt<void> Fleet::require_no_revert() const {
+  const auto revert = lead_.unfinished_revert();
+  if (!revert) return {};
+  return fleet_failure(kExitGate, "REVERT_UNFINISHED",
+                       "the revert of migration " + revert->id.value +
+                           " has not reached every tenant, so no migration is applied. To finish it, rerun the command "
+                           "with --revert-to.\nTo give it up, and apply " +
+                           revert->id.value + " to those tenants again, run: " +
+                           migration::suggest(migration::suggested::kMigrate, command_flags(context_.config),
+                                              {"--post-deploy", "--to", revert->id.value, "--break-glass",
+                                               "--ignore-gate", "--reason", "..."}));
+}
+
+void Fleet::warn_of_surplus() const {
+  if (ahead_.empty() || lead_.unfinished_revert()) return;
+  context_.reporter.warn(
+      "the lead lacks migration " + first_surplus_.value + ", which is applied in " + some_tenant_names(ahead_) +
+      ". If a run has failed or was interrupted, rerun it. The release gate judges only by the lead.");
+}
+
+void Fleet::report_activity() {
+  if (!activity_) return;
+  activity::Tenants tenants;
+  tenants.total = static_cast<std::uint32_t>(outcome_.total);
+  tenants.behind = static_cast<std::uint32_t>(outcome_.behind);
+  tenants.failed = static_cast<std::uint32_t>(outcome_.failed.size());
+  tenants.failed_names = outcome_.failed;
+  tenants.step = step_;
+  tenants.work = tenants_work_of(context_.config);
+  activity_->tenants(std::move(tenants));
+}
+
+}  // namespace syzygy::workflow

@@ -1,0 +1,87 @@
+// fleet.h - the tenants of one `migrate`, and its passes through them (PROTOCOL.md, "Tenants").
+//
+// Belongs to the thread of the lead's Migrations. The references and the lead's Target must outlive it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "workflow/daemon/activity_reporter.h"
+#include "workflow/daemon/calls.h"
+#include "workflow/outcome.h"
+#include "workflow/tenants/census.h"
+#include "workflow/tenants/follower.h"
+#include "workflow/tenants/pass_log.h"
+
+namespace syzygy::workflow {
+
+// The reasons of a Failure that no tenant has caused. A later run can continue.
+inline constexpr const char* kTenantsPaused = "TENANTS_PAUSED";
+inline constexpr const char* kTenantsBehind = "TENANTS_BEHIND";  // and this process may not apply
+
+class Fleet final : public Followers {
+ public:
+  Fleet(const Context& context, const MigrateOptions& args, Connect connect, Lead& lead, TenantList list);
+
+  // Lists the tenants, and tries each one that is not level with the lead.
+  Attempt<void> level(const Pass& pass);
+  // Only updates outcome(), if the tenants can be read.
+  void count_behind() { static_cast<void>(find_due({})); }
+  // "3 of 40 tenants are behind the lead"
+  [[nodiscard]] std::string behind_text() const;
+  // Fails while a revert has reached only some tenants, because they may have restored their data since.
+  [[nodiscard]] Attempt<void> require_no_revert() const;
+  // Of the tenants that have steps which the lead lacks.
+  void warn_of_surplus() const;
+  // Whether this process only waits for others.
+  bool is_observer();
+
+  // What has ended the lead's run. It replaces that run's own message.
+  [[nodiscard]] const std::optional<Failure>& run_failure() const { return run_failure_; }
+  void fail_run(Failure failure) { run_failure_ = std::move(failure); }
+
+  [[nodiscard]] const Context& context() const { return context_; }
+  [[nodiscard]] Lead& lead() { return lead_; }
+  // As of the last pass.
+  [[nodiscard]] const TenantList& list() const { return census_.list; }
+  [[nodiscard]] const TenantsOutcome& outcome() const { return outcome_; }
+
+  Fleet& fleet() override { return *this; }
+  Result<void> admit(Migrations& lead, const migration::MigrationPlan& plan) override;
+  Result<std::vector<history::BackfillRecord>> incomplete_backfills() override;
+  Result<bool> holds_data(const migration::ObjectName& table, const std::string& column) override;
+
+ private:
+  struct Due {
+    std::size_t index = 0;  // in the census
+    bool is_behind = false;
+    bool can_wait = false;  // it lacks only post-deploy steps, so every release that the lead permits runs there
+  };
+
+  [[nodiscard]] bool is_sign_up() const { return !context_.config.tenant.empty(); }
+  [[nodiscard]] bool is_local() const;
+  [[nodiscard]] std::string target_name() const;
+  [[nodiscard]] Due assess(std::size_t index, const Standing& standing) const;
+  Attempt<std::vector<Due>> find_due(const Pass& pass);
+  Attempt<void> visit_all(const Pass& pass, const std::vector<Due>& due);
+  Attempt<void> visit(Follower& follower, PassLog& log, std::size_t index);
+  Attempt<void> check_pause();
+  [[nodiscard]] std::unexpected<Failure> interruption() const;
+  void report_activity();
+
+  const Context& context_;
+  const MigrateOptions& args_;
+  Connect connect_;
+  Lead& lead_;
+  std::optional<ActivityReporter> activity_;  // only for a coordinated run
+  Census census_;
+  std::string step_;  // that the pass is about
+  std::vector<std::string> ahead_;
+  StepId first_surplus_;  // of the first of those tenants
+  TenantsOutcome outcome_;
+  std::optional<Failure> run_failure_;
+};
+
+}  // namespace syzygy::workflow

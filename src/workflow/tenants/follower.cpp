@@ -1,0 +1,232 @@
+#include "workflow/tenants/follower.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "applier/compare.h"
+#include "base/kill_point.h"
+#include "migration/sql/split_output.h"
+#include "workflow/pending/local_database.h"
+#include "workflow/run/direct.h"
+#include "workflow/run/dropped_data.h"
+#include "workflow/run/row_counts.h"
+#include "workflow/run/tool_history.h"
+#include "workflow/tenants/guards.h"
+#include "workflow/text/progress.h"
+#include "workflow/text/suggested_command.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr int kTenantTurnsMax = 12;  // then the tenant counts as failed
+
+Result<Migrations> open_tenant_to_apply(const Context& context, const Goal& goal) {
+  auto migrations = SYZYGY_TRY(Migrations::open(context, *goal.files(), Reach::kToClaim));
+  applier::Target& target = migrations.target();
+  if (const auto fencing = SYZYGY_TRY(target.fencing()); !fencing.outside_transaction) {
+    return failure(ErrorCode::kFailedPrecondition, "DATABASE_NEEDS_DIRECT_CONNECTION",
+                   "tenants need a direct connection: " + fencing.why_not + ". Use the server's own address.");
+  }
+  if (context.config.local) {
+    SYZYGY_TRY(target.refuse_coordinated());
+    SYZYGY_TRY(record_splits(context, migrations));
+  }
+  SYZYGY_TRY(target.prepare());
+  return migrations;
+}
+
+// Gives the process that has taken the tenant time to finish, since it may be alive.
+void await_other_follower(Migrations& migrations, Duration patience, const std::stop_token& stop) {
+  for (const db::Deadline deadline(patience); !deadline.over();) {
+    const auto snapshot = migrations.target().snapshot();
+    if (!snapshot || !has_open_claim(*snapshot) || !db::pause(migrations.options().poll_interval, stop)) return;
+  }
+}
+
+// The usual advice would delete the history of every tenant.
+Result<void> accept_tenant_history(const Config& config, Migrations& migrations, const history::Snapshot& snapshot) {
+  auto accepted = migrations.accept_history(snapshot);
+  if (accepted || accepted.error().reason != "SCHEMA_EMPTIED") return accepted;
+  accepted.error().message =
+      "its history lists applied migrations, but its schema has no tables. If they were dropped by mistake, restore "
+      "them. If this is a new tenant with the name of a deleted one, run: " +
+      migration::suggest(migration::suggested::kHistoryAdopt, command_flags(config), {"--at", "zero"});
+  return accepted;
+}
+
+Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migrations, const Goal& goal) {
+  if (!migrations.records_ahead() || goal.recorded_ahead().empty()) return {};
+  const std::vector<history::KnownStep> known = migrations.known();
+  history::ListingGoal listing;
+  for (std::size_t i = 0; i < known.size(); ++i) {
+    if (std::ranges::count(goal.recorded_ahead(), known[i].id) == 0) continue;
+    listing.count = i + 1;
+    listing.deferred.push_back(known[i].id);
+  }
+  SYZYGY_TRY(from_plan(migrations.target().record_ahead(known, listing, actor_of(config))));
+  return {};
+}
+
+// The step that an interrupted sign-up still lacked has been reverted, so no last step will record that it has ended.
+Result<void> end_first_deployment(const Context& context, const history::RunInfo& run) {
+  const auto session = SYZYGY_TRY(open_session(context));
+  return session->with_retries<void>("record the end of the sign-up", [&]() -> db::Sql<void> {
+    SYZYGY_TRY(session->db().begin_write());
+    SYZYGY_TRY(session->ledger().lock_row());
+    SYZYGY_TRY(session->ledger().write_outcome(run, history::Outcome::kSucceeded));
+    return session->db().commit();
+  });
+}
+
+bool lacks_pre_deploy_step(const history::Snapshot& lead, const history::Snapshot& tenant, const Goal& goal) {
+  const Goal of_lead({history::applied_steps(lead), {}, {}}, goal.files());
+  return of_lead.standing_of({history::applied_steps(tenant), {}, {}}).lacks_pre_deploy;
+}
+
+// A session compiles a shared PL/pgSQL function once, with the types of the tenant that calls it first.
+bool may_run_routines(const migration::PlannedStep& step) {
+  namespace op = migration::op;
+  const auto runs_code = [](const migration::Action& action) {
+    return action.is<op::Opaque, op::Unknown, op::Query, op::Truncate, op::Refresh>();
+  };
+  for (std::size_t i = 0; i < step.analyses.size(); ++i) {
+    if (std::ranges::any_of(step.analyses[i].actions, runs_code) && !migration::is_split_block(step.statements[i].text))
+      return true;
+  }
+  return false;
+}
+
+// What a run does after its last step.
+Attempt<void> complete_tenant(const Context& context, Migrations& migrations, const Goal& goal, bool has_applied) {
+  const Config& config = context.config;
+  if (!config.revert_to.empty()) {
+    Ended ended{.outcome = Outcome::kApplied, .by_this_process = has_applied};
+    update_tool_history(context, migrations, ended);
+    if (ended.exit_code != kExitOk) return exit_with(ended.exit_code, ended.message);
+    return {};
+  }
+  migrations.update_history(actor_of(config), has_applied);
+  if (change_options(config).mode != db::KeepChanged::kOff && migrations.target().had_copies()) {
+    migrations.target().remove_keeping_triggers(
+        [&](const applier::Progress& progress) { report_progress(context.reporter, "", progress); }, context.quit);
+  }
+  return record_ahead_like_lead(config, migrations, goal);
+}
+
+std::unexpected<Failure> waits_for_own_backfill(const Config& config, const migration::WaitingStep& step) {
+  return exit_with(kExitGate, "migration " + step.id.value + " (" + step.why + ") waits for backfill " +
+                                  step.backfill.value + ". To complete that, run: " +
+                                  migration::suggest(migration::suggested::kBackfillRun, command_flags(config)));
+}
+
+}  // namespace
+
+Followed Follower::follow(const Context& context, const Tenant& tenant, Token seen) {
+  Visit visit{context, tenant, seen};
+  visit.was_new = pass_.run != nullptr && pass_.run->first_deployment;
+  visit.followed.result = take_turns(visit);
+  if (!visit.followed.result || visit.has_run_routines) sessions_.close_spare();
+  return std::move(visit.followed);
+}
+
+Attempt<std::shared_ptr<const Goal>> Follower::current_goal() {
+  return from_plan(lead_.goal(options_.is_sign_up ? lead_.imminent_step() : pass_.next_step()));
+}
+
+Attempt<void> Follower::take_turns(Visit& visit) {
+  for (int number = 1; number <= kTenantTurnsMax; ++number) {
+    const auto goal = SYZYGY_TRY(current_goal());
+    auto migrations = SYZYGY_TRY(from_plan(open_tenant_to_apply(visit.context, *goal)));
+    applier::Target& target = migrations.target();
+    const TenantClaim claim = SYZYGY_TRY(claim_tenant(visit.context, target, visit.token, options_.policy, pass_.stop));
+    visit.token = claim.run.token;
+    const Attempt<Turn> turn = take_turn(visit, migrations, claim, *goal);
+    std::ranges::move(step_reports(target), std::back_inserter(visit.followed.reports));
+    if (!std::exchange(visit.has_outcome, false)) close_claim(target, claim.run);
+    if (SYZYGY_TRY(turn) == Turn::kDone) return {};
+    SYZYGY_TRY(from_plan(lead_.refresh(pass_.run)));
+    // The patience grows, so that two processes cannot keep interrupting a long step.
+    const Duration patience = std::min(migrations.options().lease * number * number, visit.context.config.timeout);
+    if (*turn == Turn::kDisplaced) await_other_follower(migrations, patience, pass_.stop);
+  }
+  return exit_with(kExitElsewhere, "other runs keep changing it; wait until they have ended");
+}
+
+Attempt<Follower::Turn> Follower::take_turn(Visit& visit, Migrations& migrations, const TenantClaim& claim,
+                                            const Goal& opened_for) {
+  const Config& config = visit.context.config;
+  SYZYGY_TRY(from_plan(lead_.refresh(pass_.run)));
+  const auto goal = SYZYGY_TRY(current_goal());
+  if (goal->files() != opened_for.files()) return Turn::kFilesChanged;
+  SYZYGY_TRY(from_plan(accept_tenant_history(config, migrations, claim.snapshot)));
+  if (const auto step = lead_.imminent_step(); step && pass_.run == nullptr && !config.revert_to.empty()) {
+    return exit_with(kExitElsewhere, "another run may be about to apply " + step->id.value +
+                                         " to the lead. Let that run finish, or rerun it, before you revert.");
+  }
+  // A tenant that lacks only post-deploy steps may be in use, unless its sign-up is being repeated.
+  const bool is_half_made = claim.snapshot.first_deployment && claim.snapshot.first_deployment->in_progress;
+  visit.was_new |=
+      is_half_made && (options_.is_sign_up || lacks_pre_deploy_step(lead_.snapshot(), claim.snapshot, *goal));
+  const TenantState state{config, visit.tenant.schema, migrations, claim.snapshot, visit.was_new};
+  const auto planned = SYZYGY_TRY(from_plan(planner_.plan(state, goal)));
+  visit.was_new = planned->is_of_new_tenant();
+  if (!planned->plan.steps.empty()) {
+    SYZYGY_TRY(admit(visit, migrations, claim, *planned));
+    SYZYGY_KILL_POINT("tenant.before_steps");
+    if (const Turn turn = SYZYGY_TRY(apply(visit, migrations, claim, *planned)); turn != Turn::kDone) return turn;
+    SYZYGY_KILL_POINT("tenant.after_steps");
+  } else if (options_.is_sign_up && is_half_made) {
+    SYZYGY_TRY(from_plan(end_first_deployment(visit.context, claim.run)));
+  }
+  if (!planned->plan.waiting.empty()) return waits_for_own_backfill(config, planned->plan.waiting.front());
+  if (visit.was_new && !goal->unknown().empty()) {
+    visit.context.reporter.warn("skipped the lead's migration " + goal->unknown().front().value +
+                                ", whose file no longer exists");
+  }
+  SYZYGY_TRY(complete_tenant(visit.context, migrations, *goal, !planned->plan.steps.empty()));
+  return Turn::kDone;
+}
+
+Attempt<void> Follower::admit(const Visit& visit, Migrations& migrations, const TenantClaim& claim,
+                              const TenantPlan& planned) const {
+  bool is_gated = false;
+  for (const Step& step : planned.plan.plan.steps) {
+    if (const history::BegunStep* mark = applier::unfinished(claim.snapshot, step.id)) {
+      return exit_with(kExitIndeterminate, applier::left_unfinished(*mark, command_flags(visit.context.config)));
+    }
+    is_gated |= step.stage != Stage::kPreDeploy;
+  }
+  SYZYGY_TRY(from_plan(confine_plan(visit.context, list_, migrations, planned.plan)));
+  return is_gated && !planned.is_of_new_tenant() ? options_.may_break_old_code() : Attempt<void>{};
+}
+
+Attempt<Follower::Turn> Follower::apply(Visit& visit, Migrations& migrations, const TenantClaim& claim,
+                                        const TenantPlan& planned) const {
+  const Context& context = visit.context;
+  const migration::MigrationPlan& plan = planned.plan;
+  history::RunInfo run = claim.run;
+  run.who = pass_.run != nullptr ? pass_.run->who : actor_of(context.config);
+  const applier::RunRequest request =
+      direct_request(context.config, std::move(run), planned.directory, plan, claim.snapshot);
+  applier::RunObserver observer = reporting_observer(context.reporter, plan.plan, false);
+  observer.on_applied = [](const migration::PlannedStep&, std::optional<Duration>) {};  // a pass has one line for all
+  observer.on_progress = [&, report = observer.on_progress](std::size_t index, const applier::Progress& progress) {
+    report(index, progress);
+    options_.on_progress(visit.tenant, progress);
+  };
+  visit.has_run_routines |= std::ranges::any_of(plan.steps, may_run_routines);
+  RowCountReporter row_counts(context, migrations.target());
+  const applier::RunSummary summary =
+      applier::apply_steps(migrations.target(), request, row_counts.added_to(observer), pass_.stop);
+  visit.followed.steps_done += summary.index;
+  if (const auto* completed = std::get_if<applier::Completed>(&summary.ending)) {
+    visit.has_outcome = completed->outcome_written;
+    return Turn::kDone;
+  }
+  if (std::holds_alternative<applier::FencedOut>(summary.ending)) return Turn::kDisplaced;
+  const Ended ended = end_of_direct_run(context, migrations, plan, summary);
+  return exit_with(ended.exit_code, ended.message);
+}
+
+}  // namespace syzygy::workflow

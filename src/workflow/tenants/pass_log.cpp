@@ -1,0 +1,77 @@
+#include "workflow/tenants/pass_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+
+#include "base/join.h"
+
+namespace syzygy::workflow {
+namespace {
+
+constexpr std::size_t kTenantErrorsShownMax = 3;
+constexpr std::size_t kTenantNamesShownMax = 10;
+
+}  // namespace
+
+void PassLog::begin_tenant(const std::string& name, std::size_t level, std::size_t total) {
+  prefix_ = "tenant " + name + ": ";
+  const std::string line =
+      fmt::format("{}: {} of {} done; migrating {}", step_, level, quantity(total, "tenant"), name);
+  reporter_.show(line);
+  if (!next_progress_.over()) return;
+  reporter_.info(line);
+  next_progress_ = db::Deadline(kLineEvery);
+}
+
+void PassLog::end(const std::string& done, std::size_t level, std::size_t total) {
+  reporter_.show("");
+  if (omitted_ > 0)
+    reporter_.info("omitted " + quantity(omitted_, "line") + " about single tenants; --output json has all row counts");
+  if (!done.empty()) reporter_.info(fmt::format("{}: {} in {} of {}", step_, done, level, quantity(total, "tenant")));
+}
+
+bool PassLog::admits(std::size_t number) {
+  if (number > kLinesMax && !next_line_.over()) {
+    ++omitted_;
+    return false;
+  }
+  next_line_ = db::Deadline(kLineEvery);
+  return true;
+}
+
+void PassLog::info(const std::string& line) {
+  if (admits(++lines_)) reporter_.info(prefix_ + line);
+}
+
+void PassLog::warn(const std::string& line) {
+  if (!warnings_.insert(line).second) {
+    ++omitted_;
+  } else if (admits(warnings_.size())) {
+    reporter_.warn(prefix_ + line);
+  }
+}
+
+std::string some_tenant_names(const std::vector<std::string>& names) {
+  const std::size_t shown = std::min(names.size(), kTenantNamesShownMax);
+  return join_text(std::span(names).first(shown), ", ") +
+         (shown < names.size() ? fmt::format(" and {} more", names.size() - shown) : "");
+}
+
+Failure failure_of_tenants(const std::vector<FailedTenant>& failed) {
+  std::string message;
+  std::vector<std::string> names;
+  for (const FailedTenant& tenant : failed) {
+    if (names.size() < kTenantErrorsShownMax)
+      message += "tenant " + tenant.name + ": " + tenant.failure.error.message + "\n";
+    names.push_back(tenant.name);
+  }
+  message += "No later step has run. Repair " + some_tenant_names(names) + ", and rerun this command.";
+  if (failed.size() > kTenantErrorsShownMax) message += " Without --tenant, a command visits every tenant.";
+  Failure failure = failed.front().failure;
+  failure.error.message = std::move(message);
+  return failure;
+}
+
+}  // namespace syzygy::workflow

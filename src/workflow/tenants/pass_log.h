@@ -1,0 +1,55 @@
+// pass_log.h - what a pass through the tenants reports. It stays short however many there are.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "db/pacing.h"
+#include "workflow/failure.h"
+
+namespace syzygy::workflow {
+
+// The Reporter of the tenant that is being migrated. After the first lines, it passes on one now and then.
+class PassLog final : public Reporter {
+ public:
+  // `step` names the work in the lines of progress.
+  PassLog(Reporter& reporter, std::string step) : reporter_(reporter), step_(std::move(step)) {}
+
+  void begin_tenant(const std::string& name, std::size_t level, std::size_t total);
+  // `done` is "applied" or "reverted"; empty if no step has run or failed.
+  void end(const std::string& done, std::size_t level, std::size_t total);
+
+  void info(const std::string& line) override;
+  void warn(const std::string& line) override;
+  void set_status(const std::string& line) override { show(line); }
+  void show(const std::string& line) override { reporter_.show(line.empty() ? line : prefix_ + line); }
+  void tick() override { reporter_.tick(); }
+
+ private:
+  static constexpr std::size_t kLinesMax = 20;  // of each severity
+  static constexpr Duration kLineEvery{10'000};
+
+  bool admits(std::size_t number);
+
+  Reporter& reporter_;
+  std::string step_;
+  std::string prefix_;
+  std::size_t lines_ = 0;
+  std::size_t omitted_ = 0;
+  std::set<std::string> warnings_;
+  db::Deadline next_line_{kLineEvery};
+  db::Deadline next_progress_{kLineEvery};
+};
+
+struct FailedTenant {
+  std::string name;
+  Failure failure;
+};
+
+// "acme, birch and 38 more"
+std::string some_tenant_names(const std::vector<std::string>& names);
+// It has the exit code of the first. REQUIRES: there is one.
+Failure failure_of_tenants(const std::vector<FailedTenant>& failed);
+
+}  // namespace syzygy::workflow
