@@ -3,7 +3,8 @@
 syzygy_library(syzygy_cli_settings
   config/command_line.cpp config/configuration.cpp config/flags.cpp config/flags_of_files.cpp config/flags_of_operators.cpp config/flags_of_runs.cpp
   config/flags_of_backfills.cpp config/flags_of_dropped.cpp config/flags_of_local.cpp config/flags_of_schemas.cpp
-  lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp)
+  lint/baseline.cpp config/deployment.cpp config/help.cpp config/project_root.cpp
+  config/tenant_scope.cpp)
 target_link_libraries(syzygy_cli_settings PUBLIC syzygy_migration_rules PRIVATE syzygy_address_core syzygy_commit CLI11::CLI11 tomlplusplus::tomlplusplus
   syzygy_workflow_portable)
 
@@ -34,7 +35,8 @@ syzygy_library(syzygy_cli
   output/activity_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/run_result.cpp output/target_report.cpp
   run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp
   output/steps_json.cpp
-  output/rehearsal_report.cpp)
+  output/rehearsal_report.cpp
+  each_tenant.cpp)
 target_link_libraries(syzygy_cli PUBLIC syzygy_cli_portable syzygy_workflow syzygy_access)
 add_executable(syzygy main.cpp)
 target_link_libraries(syzygy PRIVATE syzygy_cli syzygy_grpc_log)

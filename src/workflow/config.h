@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,9 +14,12 @@
 #include "base/plan.h"
 #include "base/time.h"
 #include "capture/tool.h"
+#include "migration/plan/tenant_flag.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::workflow {
+
+using migration::kLeadTenant;
 
 struct Config {
   // The connection to the daemon.
@@ -88,6 +92,7 @@ struct Config {
   std::string revert_to;
   bool allow_out_of_order = false;
   std::vector<std::string> allow_filtered_rows;  // migrations
+  std::vector<std::string> allow_shared;         // migrations
   migration::StageRules stages;
   std::vector<std::pair<std::string, std::string>> lint_severities;  // [lint.severity] of syzygy.toml
 
@@ -108,6 +113,12 @@ struct Config {
   std::vector<std::string> repeatable;  // [FILE=]run or [FILE=]skip; see pending/repeatables.h
   bool application_given = false;       // then `dropped` sees only its copies
   bool rehearse = false;                // see run/rehearsal.h
+
+  // See tenants/tenant.h.
+  std::string tenants;                 // the query; empty in a tenant's own Config
+  bool tenants_given = false;          // on the command line, so suggested commands repeat it
+  std::string tenant;                  // --tenant, or the name of the tenant whose Config this is
+  std::shared_ptr<const Config> lead;  // only in a tenant's Config
 };
 
 struct MigrateOptions {

@@ -31,8 +31,11 @@ struct DatabasePlan {
 
 class DatabaseAccess {
  public:
-  // What to do with a database whose history another tool still keeps.
-  enum class Unadopted : std::uint8_t { kRefuse, kAccept };
+  // In which tenants, if there are any, a step must be to count as applied.
+  enum class Applied : std::uint8_t {
+    kEverywhere,  // also refuses a history that another tool still keeps
+    kAnywhere,
+  };
 
   virtual ~DatabaseAccess() = default;
 
@@ -43,7 +46,7 @@ class DatabaseAccess {
   [[nodiscard]] virtual Result<LiveSchema> catalog(const Context& context, const std::string& url) const = 0;
   // The steps that the database's history lists.
   [[nodiscard]] virtual Result<std::vector<migration::AppliedStep>> history(const Context& context,
-                                                                            Unadopted unadopted) const = 0;
+                                                                            Applied where) const = 0;
   // What `migrate` would run in the database.
   [[nodiscard]] virtual Result<DatabasePlan> plan(const Context& context) const = 0;
   // As in edit/split_guards.h.

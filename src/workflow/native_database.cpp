@@ -10,8 +10,9 @@
 #include "workflow/edit/capture.h"
 #include "workflow/edit/split_guards.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/tenants/combined.h"
+#include "workflow/tenants/visit.h"
 #include "workflow/text/row_check_text.h"
-#include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 
@@ -21,26 +22,22 @@ Result<LiveSchema> NativeDatabase::catalog(const Context& context, const std::st
   return read_live_schema(url, context.config.password_command);
 }
 
-Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Context& context, Unadopted unadopted) const {
-  auto target = SYZYGY_TRY(applier::open_target(context.config.database, target_options(context, Reach::kToRead)));
-  const auto snapshot = SYZYGY_TRY(target->snapshot());
-  if (unadopted == Unadopted::kRefuse) {
-    if (const auto refusal = applier::refuses_unadopted(snapshot, {}, command_flags(context.config)))
-      return std::unexpected(*refusal);
-  }
-  return history::applied_steps(snapshot);
+Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Context& context, Applied where) const {
+  return combined_history(context, where);
 }
 
 Result<DatabasePlan> NativeDatabase::plan(const Context& context) const {
   auto migrations = SYZYGY_TRY(Migrations::open(context, Reach::kToRead));
   auto current = SYZYGY_TRY(migrations.read_plan());
+  SYZYGY_TRY(warn_of_unlevel_tenants(context));
   std::string database = migrations.describe();
   return DatabasePlan{std::move(database), std::move(migrations).take_directory(), std::move(current.plan)};
 }
 
 Result<void> NativeDatabase::run_guards(const Context& context, const migration::Migration& original,
                                         const migration::SplitResult& split, bool is_settled) const {
-  return run_split_guards(context, original, split, is_settled);
+  return read_each_tenant(context,
+                          [&](const Context& tenant) { return run_split_guards(tenant, original, split, is_settled); });
 }
 
 // A migration that fails in the temporary database is the branch's problem; a missing server is not.
@@ -62,19 +59,22 @@ Attempt<void> NativeDatabase::capture_branch(const Context& context, const std::
 
 // Only a warning, because the pipeline may migrate as another role.
 void NativeDatabase::check_privileges(const Context& context) const {
-  const auto report = privilege_report(context);
-  if (!report || !report->owns_tables) return;
-  for (const schema::MissingPrivilege& one : report->missing) {
-    context.reporter.warn(
-        sanitize_line(one.file + " will fail, because " + one.text + ". Let an administrator run: " + one.grant));
-  }
+  static_cast<void>(read_each_tenant(context, [](const Context& tenant) -> Result<void> {
+    const auto report = SYZYGY_TRY(privilege_report(tenant));
+    if (!report.owns_tables) return {};
+    for (const schema::MissingPrivilege& missing : report.missing) {
+      tenant.reporter.warn(sanitize_line(missing.file + " will fail, because " + missing.text +
+                                         ". Let an administrator run: " + missing.grant));
+    }
+    return {};
+  }));
 }
 
 Attempt<void> NativeDatabase::check_rows(const Context& context, Duration time_limit, CheckReport& report) const {
   if (dialect_of(context.config) != migration::Dialect::kPostgres) {
     return exit_with(kExitUsage, "--rows needs PostgreSQL; omit it for SQLite");
   }
-  auto checks = row_checks_of(context, time_limit);
+  auto checks = combined_row_checks(context, time_limit);
   if (!checks) {
     // The report already says why the directory cannot be planned.
     const int code = plan_exit_code(checks.error());

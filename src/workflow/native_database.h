@@ -10,7 +10,7 @@ class NativeDatabase final : public DatabaseAccess {
   [[nodiscard]] Result<void> require(const std::string& flag) const override;
   [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url) const override;
   [[nodiscard]] Result<std::vector<migration::AppliedStep>> history(const Context& context,
-                                                                    Unadopted unadopted) const override;
+                                                                    Applied where) const override;
   [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;
   [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
                                         const migration::SplitResult& split, bool is_settled) const override;

@@ -19,7 +19,7 @@ Result<void> NoDatabase::require(const std::string& flag) const { return refusal
 
 Result<LiveSchema> NoDatabase::catalog(const Context&, const std::string&) const { return refuse_database(); }
 
-Result<std::vector<migration::AppliedStep>> NoDatabase::history(const Context&, Unadopted) const {
+Result<std::vector<migration::AppliedStep>> NoDatabase::history(const Context&, Applied) const {
   return refuse_database();
 }
 

@@ -137,7 +137,7 @@ TEST_F(PortableCommands, LintAndSplitRefuseAConfiguredDatabase) {
 TEST_F(WithoutDaemon, TheNativeAccessReadsTheHistoryAndThePlan) {
   ASSERT_EQ(migrate().exit_code, kExitOk);
   write("0002_phone", "ALTER TABLE users ADD COLUMN phone text;");
-  EXPECT_THAT(native.history(context, DatabaseAccess::Unadopted::kRefuse).value(), testing::SizeIs(1));
+  EXPECT_THAT(native.history(context, DatabaseAccess::Applied::kEverywhere).value(), testing::SizeIs(1));
   const DatabasePlan pending = native.plan(context).value();
   EXPECT_THAT(pending.directory, testing::SizeIs(2));
   ASSERT_THAT(pending.plan.steps, testing::SizeIs(1));

@@ -11,10 +11,12 @@
 #include "base/escaping.h"
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/each_tenant.h"
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
 #include "dropped/definitions.h"
 #include "workflow/repair/dropped.h"
+#include "workflow/tenants/repairs.h"
 
 namespace syzygy::cli {
 namespace {
@@ -44,6 +46,12 @@ std::string objects_text(const dropped::Copy& copy, std::string_view separator) 
   const std::string objects = join_text(copy.objects(), separator);
   if (!copy.is_change_log()) return objects;
   return objects.empty() ? "changed rows" : "changed rows of " + objects;
+}
+
+std::string objects_in_any_schema(dropped::Copy copy) {
+  if (copy.is_change_log()) return "changed rows";
+  copy.schema = "public";  // which a name omits
+  return objects_text(copy, ", ");
 }
 
 boost::json::object copy_json(const dropped::Copy& copy) {
@@ -82,6 +90,13 @@ std::string copies_table(const std::vector<dropped::Copy>& copies) {
   });
 }
 
+std::string copies_summary(const std::vector<dropped::Copy>& copies) {
+  return join_text(copies, "\n", [](const dropped::Copy& copy) {
+    return sanitize_line(fmt::format("{}, by migration {}{}: {}", objects_in_any_schema(copy), copy.migration,
+                                     copy.by_revert ? " (down)" : "", to_string(copy.state)));
+  });
+}
+
 Exit list_copies(const Context& context) {
   const auto copies = SYZYGY_TRY(workflow::list_dropped(context));
   boost::json::array rows;
@@ -91,7 +106,8 @@ Exit list_copies(const Context& context) {
                                : "no copies of dropped data; to keep them, write keep_dropped = \"7d\" in syzygy.toml";
   const std::string gaps =
       join_text(copies, "", [](const dropped::Copy& copy) { return gap_lines(copy.migration, copy.gaps); });
-  print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : copies_table(copies) + gaps);
+  const std::string table = context.settings.is_brief ? copies_summary(copies) : copies_table(copies);
+  print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : table + gaps);
   return kExitOk;
 }
 
@@ -140,7 +156,8 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
 Exit print_restore(const Context& context, const DroppedArgs& args, const workflow::RestoreReport& report) {
   const dropped::Restored& restored = report.restored;
   const dropped::RestoreForecast& counts = restored.forecast;
-  std::string text = args.dry_run ? "nothing was changed (--dry-run)" : "restored " + counts.destination;
+  const std::string& what = context.settings.is_brief ? args.name : counts.destination;
+  std::string text = args.dry_run ? "nothing was changed (--dry-run)" : "restored " + what;
   for (const std::string& note : restored.notes) text += "\n" + note;
   for (const std::string& advice : report.advice) text += "\n" + advice;
   if (dropped::Statements script = restored.not_recreated; !script.empty()) {
@@ -173,10 +190,28 @@ Exit restore_copy(const Context& context, const DroppedArgs& args) {
   return std::visit([&](const auto& restored) { return print_restore(context, args, restored); }, report);
 }
 
+Exit restore_in_each_tenant(const Context& context, const TenantRules& rules, const DroppedArgs& args) {
+  std::vector<std::string> without_copy;
+  Exit exit = for_each_tenant(context, rules, [&](const Context& tenant) {
+    Exit restored = restore_copy(tenant, args);
+    if (!restored && restored.error().error.reason == "COPY_UNKNOWN")
+      without_copy.push_back(visited_name(tenant.config));
+    return restored;
+  });
+  if (exit && !without_copy.empty() && !args.into_existing && args.as.empty()) {
+    context.reporter.warn(
+        "there is no copy in " + workflow::tenant_names_text(without_copy) +
+        "; none is kept where no data is lost. A dropped table or column is still missing there, so create "
+        "it before a release needs it");
+  }
+  return exit;
+}
+
 Exit purge_copy(const Context& context, const DroppedArgs& args) {
   const auto report = SYZYGY_TRY(workflow::purge_dropped(context, args));
   const dropped::Copy& first = report.removed.front();
-  std::string text = report.removed.size() == 1 ? "removed the copy of " + objects_text(first, ", ")
+  const std::string objects = context.settings.is_brief ? objects_in_any_schema(first) : objects_text(first, ", ");
+  std::string text = report.removed.size() == 1 ? "removed the copy of " + objects
                                                 : fmt::format("removed {} copies of the rows that migration {} changed",
                                                               report.removed.size(), dropped::migration_of(first));
   boost::json::array further;
@@ -193,8 +228,11 @@ Exit purge_copy(const Context& context, const DroppedArgs& args) {
 Exit run_command(const Context& context, const DroppedArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  if (s.subcommand == "restore") return restore_copy(context, args);
-  return s.subcommand == "purge" ? purge_copy(context, args) : list_copies(context);
+  if (s.subcommand.empty()) return for_each_tenant(context, {}, list_copies);
+  SYZYGY_TRY(from_plan(check_copy_name_unique(context, args.name)));
+  const TenantRules rules{.done = {"COPY_RESTORED"}, .absent = {"COPY_UNKNOWN", "COPY_UNUSED"}};
+  if (s.subcommand == "restore") return restore_in_each_tenant(context, rules, args);
+  return for_each_tenant(context, rules, [&](const Context& tenant) { return purge_copy(tenant, args); });
 }
 
 }  // namespace syzygy::cli

@@ -9,11 +9,13 @@
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
+#include "client/cli/each_tenant.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/result.h"
 #include "client/cli/reason.h"
 #include "history/undo_record.h"
 #include "workflow/repair/history_edits.h"
+#include "workflow/tenants/repairs.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/messages.h"
 
@@ -24,8 +26,8 @@ std::string instant_text(Instant at) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(at.ms / 1'000)));
 }
 
-void print_history_json(const std::vector<history::HistoryEntry>& entries,
-                        const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
+boost::json::object history_json(const std::vector<history::HistoryEntry>& entries,
+                                 const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
   const std::string stays = applier::kept_table_stays(snapshot);
   boost::json::array steps, acts, incomplete;
   for (const auto& backfill : snapshot.backfills) incomplete.push_back(backfill_json(backfill));
@@ -52,26 +54,35 @@ void print_history_json(const std::vector<history::HistoryEntry>& entries,
                                        {"at_ms", a.at.ms},
                                        {"token", a.token.value}});
   }
-  fmt::print("{}\n",
-             boost::json::serialize(boost::json::object{
-                 {"history", steps}, {"audit", acts}, {"kept_table", stays}, {"incomplete_backfills", incomplete}}));
+  return {{"history", steps}, {"audit", acts}, {"kept_table", stays}, {"incomplete_backfills", incomplete}};
 }
 
-void print_history_text(const std::vector<history::HistoryEntry>& entries,
-                        const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
+std::string history_lines(const std::vector<history::HistoryEntry>& entries,
+                          const std::vector<history::AuditEntry>& audit, const history::Snapshot& snapshot) {
   const std::string stays = applier::kept_table_stays(snapshot);
+  std::string text;
   for (const auto& e : entries) {
-    fmt::print("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
-               e.id.value, e.stage ? to_string(*e.stage) : "-", workflow::duration_text(e.took), e.token.value, e.who,
-               e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
+    text +=
+        fmt::format("{}  {:<5} {:<20} {:<12} {:>9}  token {:<4} {}{}{}\n", instant_text(e.at), to_string(e.direction),
+                    e.id.value, e.stage ? to_string(*e.stage) : "-", workflow::duration_text(e.took), e.token.value,
+                    e.who, e.reverted ? "  (reverted since)" : "", e.adopted ? "  (adopted)" : "");
   }
   for (const auto& backfill : snapshot.backfills)
-    fmt::print("incomplete backfill {}\n", workflow::backfill_line(backfill));
+    text += fmt::format("incomplete backfill {}\n", workflow::backfill_line(backfill));
   for (const auto& a : audit) {
-    fmt::print("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ", a.step.value,
-               a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);
+    text +=
+        fmt::format("{}  {}{}{} by {}: {}{}{}\n", instant_text(a.at), a.what, a.step.value.empty() ? "" : " ",
+                    a.step.value, a.who, a.detail, a.detail.empty() || a.reason.empty() ? "" : "; reason: ", a.reason);
   }
-  if (!stays.empty()) fmt::print("{}\n", stays);
+  if (!stays.empty()) text += fmt::format("{}\n", stays);
+  return text;
+}
+
+std::string history_summary(const history::Snapshot& snapshot) {
+  std::string text = quantity(snapshot.applied.size(), "step") + " applied";
+  if (!snapshot.applied.empty()) text += ", the last is " + snapshot.applied.back().step.id.value;
+  for (const history::BegunStep& step : snapshot.begun) text += "; " + step.id.value + " has begun";
+  return sanitize_line(text) + "; for the entries, add --tenant NAME";
 }
 
 Exit of_database(const Context& context) {
@@ -82,12 +93,11 @@ Exit of_database(const Context& context) {
   auto audit = SYZYGY_TRY(or_exit(kExitDatabase, target->audit()));
   std::erase_if(audit, history::is_undo_entry);
   const auto snapshot = SYZYGY_TRY(or_exit(kExitDatabase, target->snapshot()));
-  if (context.settings.output == "json") {
-    print_history_json(entries, audit, snapshot);
-    return kExitOk;
-  }
-  if (entries.empty()) fmt::print("{}: Syzygy has not applied any migrations\n", target->describe());
-  print_history_text(entries, audit, snapshot);
+  std::string text = entries.empty() ? target->describe() + ": Syzygy has not applied any migrations\n" : "";
+  text += history_lines(entries, audit, snapshot);
+  text.pop_back();
+  print_result(context.settings, history_json(entries, audit, snapshot),
+               context.settings.is_brief ? history_summary(snapshot) : text);
   return kExitOk;
 }
 
@@ -127,15 +137,14 @@ void show_adoption(const Settings& settings, const applier::Adoption& adoption) 
                 {"reverted", ids(adoption.reverted)},
                 {"from", adoption.from},
                 {"kept", adoption.kept}},
-               fmt::format("adopted {} from {}{}", what, adoption.from,
+               fmt::format("adopted {}{}{}", what, settings.is_brief ? "" : " from " + adoption.from,
                            adoption.kept ? "; Syzygy will keep that table up to date" : ""));
 }
 
 Exit adopt(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
+  if (s.is_brief) SYZYGY_TRY(from_plan(check_has_tables(opened, s.database)));
   const auto adopted = SYZYGY_TRY(adopt_history(context, opened, args.at));
   show_adoption(s, adopted);
   return kExitOk;
@@ -143,9 +152,6 @@ Exit adopt(const Context& context, const HistoryArgs& args) {
 
 Exit accept(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
-  SYZYGY_TRY(require_reason(s, "only a comment changed"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto accepted = SYZYGY_TRY(accept_file(s, opened, args.step));
   const auto& [id, content, previous] = accepted;
@@ -158,8 +164,6 @@ Exit accept(const Context& context, const HistoryArgs& args) {
 
 Exit mark(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require_project(context));
-  SYZYGY_TRY(require_reason(s, "created by hand during INC-1234"));
   auto opened = SYZYGY_TRY(from_plan(workflow::Migrations::open(context)));
   const auto step = SYZYGY_TRY(mark_applied(s, opened, args.step, args.required));
   print_result(
@@ -170,8 +174,6 @@ Exit mark(const Context& context, const HistoryArgs& args) {
 
 Exit repair(const Context& context, const HistoryArgs& args) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require_reason(s, "dropped the INVALID index"));
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, applier::open_target(s.database, target_options(context))));
   const auto mark = SYZYGY_TRY(from_plan(target->repair(StepId{args.step}, actor_of(s), s.reason)));
   print_result(s, {{"id", mark.id.value}, {"round", mark.round.value}},
@@ -180,14 +182,34 @@ Exit repair(const Context& context, const HistoryArgs& args) {
   return kExitOk;
 }
 
+// The lead goes last, because a step in its history permits a release, and `migrate` would run it in the tenants.
+Exit edit_history(const Context& context, const HistoryArgs& args) {
+  const Settings& s = context.settings;
+  const auto in_each = [&](auto edit, TenantRules rules) {
+    rules.order = VisitOrder::kLeadLast;
+    return for_each_tenant(context, rules, [&](const Context& tenant) { return edit(tenant, args); });
+  };
+  if (s.subcommand == "mark-applied") {
+    SYZYGY_TRY(require_project(context));
+    SYZYGY_TRY(require_reason(s, "created by hand during INC-1234"));
+    return in_each(mark, {.done = {"STEP_APPLIED"}});
+  }
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
+  if (s.subcommand == "repair") {
+    SYZYGY_TRY(require_reason(s, "dropped the INVALID index"));
+    return in_each(repair, {.absent = {"STEP_NOT_BEGUN"}});
+  }
+  SYZYGY_TRY(require(s.dir, "--dir", "migrations"));
+  if (s.subcommand == "adopt") return in_each(adopt, {.done = {"HISTORY_NOT_EMPTY"}, .absent = {"SCHEMA_EMPTY"}});
+  SYZYGY_TRY(require_reason(s, "only a comment changed"));
+  return in_each(accept, {.absent = {"STEP_UNKNOWN"}});
+}
+
 }  // namespace
 
 Exit run_command(const Context& context, const HistoryArgs& args) {
-  if (context.settings.subcommand == "adopt") return adopt(context, args);
-  if (context.settings.subcommand == "accept") return accept(context, args);
-  if (context.settings.subcommand == "mark-applied") return mark(context, args);
-  if (context.settings.subcommand == "repair") return repair(context, args);
-  if (!context.settings.database.empty()) return of_database(context);
+  if (!context.settings.subcommand.empty()) return edit_history(context, args);
+  if (!context.settings.database.empty()) return for_each_tenant(context, {}, of_database);
   if (context.settings.target.empty()) {
     return exit_with(kExitUsage,
                      "pass --database URL for the applied migrations, or --target NAME for the daemon's events");

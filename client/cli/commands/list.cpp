@@ -7,6 +7,7 @@
 
 #include "base/escaping.h"
 #include "client/cli/commands/commands.h"
+#include "client/cli/each_tenant.h"
 #include "client/cli/output/result.h"
 #include "workflow/pending/listing.h"
 
@@ -24,6 +25,7 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
   for (const ListedMigration& one : listed) width = std::max(width, std::min(label(one).size(), kNameWidthMax));
   boost::json::array rows;
   std::string text;
+  std::string unusual;
   std::size_t applied = 0;
   std::size_t pending = 0;
   for (const ListedMigration& one : listed) {
@@ -35,7 +37,9 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
                             {"applied_at_ms", nullptr}};
     const std::string stage(one.stage ? to_string(*one.stage) : "-");
     if (one.stage) row["stage"] = stage;
-    text += fmt::format("{:<10}  {:<{}}  ", one.state, label(one), width);
+    const std::string start = fmt::format("{:<10}  {:<{}}  ", one.state, label(one), width);
+    text += start;
+    if (one.state != "applied") unusual += start + stage + "\n";
     if (one.applied_at) {
       row["applied_at_ms"] = one.applied_at->ms;
       const auto seconds = static_cast<std::time_t>(one.applied_at->ms / 1'000);
@@ -49,16 +53,18 @@ void show_migrations(const Settings& settings, const std::vector<ListedMigration
     rows.push_back(std::move(row));
   }
   print_result(settings, {{"migrations", rows}, {"applied", applied}, {"pending", pending}},
-               fmt::format("{}{} applied, {} pending", text, applied, pending));
+               fmt::format("{}{} applied, {} pending", settings.is_brief ? unusual : text, applied, pending));
 }
 
 }  // namespace
 
 Exit run_command(const Context& context, const ListArgs&) {
   SYZYGY_TRY(require_project(context));
-  const auto listed = SYZYGY_TRY(from_plan(list_migrations(context)));
-  show_migrations(context.settings, listed);
-  return kExitOk;
+  return for_each_tenant(context, {}, [](const Context& tenant) -> Exit {
+    const auto listed = SYZYGY_TRY(from_plan(list_migrations(tenant)));
+    show_migrations(tenant.settings, listed);
+    return kExitOk;
+  });
 }
 
 }  // namespace syzygy::cli

@@ -1,9 +1,11 @@
 // syzygy target: lists the daemon's targets, and changes their settings.
 #include <fmt/format.h>
+#include <boost/json.hpp>
 
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
+#include "client/cli/each_tenant.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
 #include "client/cli/reason.h"
@@ -36,6 +38,7 @@ Exit send(const Context& context, v1::SetTargetRequest request) {
                             " To wait for it again, rerun this command with --end instead of --for.");
     }
   }
+  if (context.settings.collected != nullptr) return kExitOk;  // rebind() prints one result for all tenants
   fmt::print("{}", context.settings.output == "json"
                        ? to_json(answer->target()) + "\n"
                        : target_report(answer->target(), command_completer(context.settings)));
@@ -69,10 +72,8 @@ Exit excuse(const Context& context, const TargetArgs& args) {
   return send(context, std::move(request));
 }
 
-Exit rebind(const Context& context) {
+Exit rebind_database(const Context& context) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  SYZYGY_TRY(require_reason(s, "restored from backup"));
   db::TargetOptions options = target_options(context);
   options.lock_attempts = kRebindAttempts;
   auto target = SYZYGY_TRY(or_exit(kExitDatabase, without_reason(applier::open_target(s.database, options))));
@@ -81,17 +82,27 @@ Exit rebind(const Context& context) {
   // Update the daemon first: it validates the request, and this command is safe to repeat.
   v1::SetTargetRequest request;
   *request.mutable_rebind() = workflow::binding_of(identity, s.application);
-  SYZYGY_TRY(send(context, std::move(request)));
+  if (!s.lead) SYZYGY_TRY(send(context, std::move(request)));  // the daemon knows only the lead
   const auto old_name = target->rebind(actor_of(s), s.reason);
   if (!old_name) {
     return exit_with(kExitDatabase, "the daemon has bound " + s.target +
                                         " to this database, but its fence row still has the old name: " +
                                         old_name.error().message + " Run the same command again.");
   }
-  if (!old_name->empty() && *old_name != s.target) {
+  if (s.collected != nullptr) {
+    print_result(s, {{"target", s.target}, {"previous_target", *old_name}},
+                 "bound to target " + escape_controls(s.target));
+  } else if (!old_name->empty() && *old_name != s.target) {
     context.reporter.info("renamed the target in " + target->describe() + " from " + *old_name + " to " + s.target);
   }
   return kExitOk;
+}
+
+Exit rebind(const Context& context) {
+  const Settings& s = context.settings;
+  SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
+  SYZYGY_TRY(require_reason(s, "restored from backup"));
+  return for_each_tenant(context, {.order = VisitOrder::kLeadFirst}, rebind_database);
 }
 
 Exit archive_target(const Context& context, const TargetArgs& args) {

@@ -5,9 +5,24 @@
 #include "base/join.h"
 #include "client/cli/commands/commands.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/tenants/tenant.h"
 #include "workload/export.h"
 
 namespace syzygy::cli {
+namespace {
+
+Attempt<void> require_one_database(const Context& context) {
+  if (context.config.tenants.empty()) return {};
+  const auto list = SYZYGY_TRY(from_plan(list_tenants(context)));
+  for (const workflow::Tenant& tenant : list.tenants) {
+    if (tenant.database.empty()) continue;
+    return exit_with(kExitUsage, "a workload covers one database, and tenant " + tenant.name +
+                                     " is in another. Export each with --tenants '' and its own --database");
+  }
+  return {};
+}
+
+}  // namespace
 
 Exit run_command(const Context& context, const WorkloadArgs&) {
   const Settings& s = context.settings;
@@ -15,6 +30,7 @@ Exit run_command(const Context& context, const WorkloadArgs&) {
   if (workflow::dialect_of(s.database) == migration::Dialect::kSqlite) {
     return exit_with(kExitUsage, "SQLite keeps no statistics of statements; set --database to a PostgreSQL URL");
   }
+  SYZYGY_TRY(require_one_database(context));
   const auto failed = [&](const Error& error) {
     return exit_with(context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : kExitDatabase, error);
   };

@@ -23,6 +23,7 @@
 #include "client/cli/config/flags.h"
 #include "client/cli/config/help.h"
 #include "client/cli/config/project_root.h"
+#include "client/cli/config/tenant_scope.h"
 #include "migration/sql/parser_version.h"
 #include "workflow/keep_changed.h"
 
@@ -182,6 +183,7 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
   s.shares_credentials = shares_credentials(flags, s);
   if (std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty()) return wrong;
   if (std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty()) return wrong;
+  if (std::string wrong = resolve_tenants(flags, s, arguments); !wrong.empty()) return wrong;
   return not_text(s, arguments);
 }
 
@@ -203,6 +205,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
   declare_local(app, commands, s);
   declare_files(app, commands, s);
   declare_schemas(app, commands, s);
+  declare_tenant_flags(app, commands, s);
   add_examples(app);
 
   // Accept --config after the command too, like every other flag.
@@ -212,6 +215,7 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     if (!flags.has("--regions")) flags.list("--regions", s.regions, "")->group("");
     // So does `keep_dropped`, which decides whether a message mentions the copies.
     if (!flags.has("--keep-dropped")) flags.duration("--keep-dropped", s.keep_dropped, "")->group("");
+    if (path == "check") flags.list("--allow-shared", s.allow_shared, "")->group("");
     // `keep_changed` silences a note of lint, and with its limit overrides what a background backfill was queued with.
     if (!flags.has("--keep-changed")) {
       flags.one_of("--keep-changed", s.keep_changed, "", {"try", "require", "off"})->group("");

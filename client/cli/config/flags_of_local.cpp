@@ -8,6 +8,7 @@ namespace {
 // Only commands that cannot work without a database and that involve no daemon. For any other, a variable that the
 // application happens to set would change what the command does.
 bool reads_database_url(const Settings& s) {
+  if (!s.tenant.empty()) return true;
   if (s.command == "history") return !s.subcommand.empty() || s.target.empty();
   return s.local || s.rehearse || s.command == "list" || s.command == "abandon" || s.command == "backfill" ||
          s.command == "drift" || s.command == "dropped";

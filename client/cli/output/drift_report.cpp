@@ -18,7 +18,7 @@ std::string labelled_definition(std::string label, const std::optional<std::stri
   return text;
 }
 
-std::string drift_text(const workflow::DriftReport& report) {
+std::string drift_text(const workflow::DriftReport& report, const std::string& subject) {
   std::string text;
   for (const schema::Difference& one : report.drift.differences) {
     text += fmt::format("{} {}\n", schema::change_of(one), sanitize_line(schema::subject_of(one))) +
@@ -33,9 +33,8 @@ std::string drift_text(const workflow::DriftReport& report) {
   }
   const std::size_t count = report.drift.differences.size();
   const std::string history = fmt::format("its {} applied migration{}", report.applied, report.applied == 1 ? "" : "s");
-  text += count == 0 ? fmt::format("no drift: {} matches {}", report.database, history)
-                     : fmt::format("{} difference{} between {} and {}", count, count == 1 ? "" : "s", report.database,
-                                   history);
+  text += count == 0 ? fmt::format("no drift: {} matches {}", subject, history)
+                     : fmt::format("{} difference{} between {} and {}", count, count == 1 ? "" : "s", subject, history);
   return report.ignored == 0 ? text : fmt::format("{} ({} ignored)", text, report.ignored);
 }
 
@@ -66,7 +65,7 @@ boost::json::object drift_json(const workflow::DriftReport& report) {
 }  // namespace
 
 void print_drift(const Settings& settings, const workflow::DriftReport& report) {
-  print_result(settings, drift_json(report), drift_text(report));
+  print_result(settings, drift_json(report), drift_text(report, settings.is_brief ? "the schema" : report.database));
 }
 
 }  // namespace syzygy::cli

@@ -44,6 +44,11 @@ const char* exit_code_name(int code) {
 }  // namespace
 
 void print_result(const Settings& settings, const boost::json::object& json, const std::string& text) {
+  if (settings.collected != nullptr) {
+    settings.collected->json = json;
+    settings.collected->text = text;
+    return;
+  }
   fmt::print("{}\n", settings.output == "json" ? boost::json::serialize(json) : text);
 }
 

@@ -8,6 +8,11 @@
 
 namespace syzygy::cli {
 
+struct PrintedResult {
+  boost::json::object json;
+  std::string text;
+};
+
 // Prints `json` with --output json, and otherwise `text` and a line break.
 void print_result(const Settings& settings, const boost::json::object& json, const std::string& text);
 

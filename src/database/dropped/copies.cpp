@@ -18,7 +18,8 @@ namespace {
 // lost.
 constexpr std::string_view kListQuery = R"sql(select /* syzygy */ kept.relname, kept.oid, description, c.relfilenode,
   pg_table_size(kept.oid), pg_relation_size(kept.oid) = 0 and not pg_is_in_recovery(), {intact}
-from {copies} kept join pg_class c on c.oid = kept.oid order by description -> 'copied_at', kept.oid)sql";
+from {copies} kept join pg_class c on c.oid = kept.oid where {application} in ('', description ->> 'application')
+order by description -> 'copied_at', kept.oid)sql";
 
 constexpr const char* kDumpersQuery = R"sql(with /* syzygy */ tables as materialized (
   select c.oid, c.relnamespace, c.relowner, c.relrowsecurity, c.relforcerowsecurity, n.nspname = 'syzygy_dropped' as is_copy
@@ -59,9 +60,10 @@ Result<std::string> query_for_application(CopySession& session, std::string_view
 
 }  // namespace
 
-Result<std::vector<Copy>> list_copies(CopySession& session) {
+Result<std::vector<Copy>> list_copies(CopySession& session, const std::string& application) {
   const auto rows = SYZYGY_TRY(
-      session.read("list the copies", fmt::format(kListQuery, fmt::arg("copies", db::expanded_sql("copies")),
+      session.read("list the copies", fmt::format(kListQuery, fmt::arg("application", db::quoted_literal(application)),
+                                                  fmt::arg("copies", db::expanded_sql("copies")),
                                                   fmt::arg("intact", db::expanded_sql("original is intact")))));
   std::vector<Copy> copies;
   for (const db::Row& row : rows) {

@@ -10,8 +10,8 @@
 
 namespace syzygy::dropped {
 
-// Of every application, the oldest first. Needs no privilege.
-Result<std::vector<Copy>> list_copies(CopySession& session);
+// Of this application, or of all if it is empty; the oldest first. Needs no privilege.
+Result<std::vector<Copy>> list_copies(CopySession& session, const std::string& application = "");
 
 // Also removes what an unfinished restore has made of it.
 Result<void> purge(CopySession& session, const Copy& copy);

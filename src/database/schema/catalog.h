@@ -18,8 +18,9 @@ namespace syzygy::schema {
 // Runs the statements in one read-only transaction, and returns the rows of the last.
 using ReadRows = std::function<db::Sql<db::Rows>(const std::vector<std::string>& statements)>;
 
-// `lock_timeout` limits each wait for a table that a migration has locked.
-db::Sql<Description> read_postgres_catalog(const ReadRows& read, Duration lock_timeout);
+// `lock_timeout` limits each wait for a table that a migration has locked. Unless `only_schema` is empty, it reads only
+// the objects in that schema.
+db::Sql<Description> read_postgres_catalog(const ReadRows& read, Duration lock_timeout, const std::string& only_schema);
 db::Sql<Description> read_sqlite_catalog(const ReadRows& read);
 
 // For a connection that has no open transaction, and that outlives the result.

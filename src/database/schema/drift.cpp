@@ -36,8 +36,8 @@ db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Dura
                           Inspection& inspection) {
   const ReadRows read = rows_from(database);
   const bool is_sqlite = dialect == migration::Dialect::kSqlite;
-  inspection.description =
-      SYZYGY_TRY(is_sqlite ? read_sqlite_catalog(read) : read_postgres_catalog(read, lock_timeout));
+  inspection.description = SYZYGY_TRY(is_sqlite ? read_sqlite_catalog(read)
+                                                : read_postgres_catalog(read, lock_timeout, inspection.only_schema));
   if (is_sqlite) return {};
   const auto settings = SYZYGY_TRY(read({kSessionFacts}));
   inspection.time_zone = settings.front()[0];
@@ -50,9 +50,10 @@ db::Sql<void> read_schema(db::Driver& database, migration::Dialect dialect, Dura
 }
 
 Result<Inspection> inspect_once(applier::Target& target, db::Driver& database, migration::Dialect dialect,
-                                Duration lock_timeout) {
+                                Duration lock_timeout, const std::string& only_schema) {
   auto before = SYZYGY_TRY(target.snapshot());
   Inspection inspection{std::move(before), {}};
+  inspection.only_schema = only_schema;
   const auto read = read_schema(database, dialect, lock_timeout, inspection);
   const auto after = SYZYGY_TRY(target.snapshot());
   // First, because an object that is dropped while it is being printed causes an error.
@@ -137,7 +138,8 @@ std::optional<std::string> migrated_schema(const history::Snapshot& snapshot) {
   return other->recorded;
 }
 
-Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options) {
+Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options,
+                           const std::string& only_schema) {
   const bool is_sqlite = address::kind_of(url) == address::Kind::kSqlite;
   const auto dialect = is_sqlite ? migration::Dialect::kSqlite : migration::Dialect::kPostgres;
   const auto database = SYZYGY_TRY(is_sqlite ? db::sqlite_driver(url, options) : db::postgres_driver(url, options));
@@ -148,7 +150,7 @@ Result<Inspection> inspect(applier::Target& target, const std::string& url, cons
   }
   SYZYGY_TRY(database->connect());
   for (int attempt = 1;; ++attempt) {
-    auto inspection = inspect_once(target, *database, dialect, options.lock_timeout);
+    auto inspection = inspect_once(target, *database, dialect, options.lock_timeout, only_schema);
     if (inspection || inspection.error().reason != "DATABASE_BUSY" || attempt == kInspectAttemptsMax) return inspection;
     if (!db::pause(kInspectPause, options.quit)) return scratch::stopped();
   }
@@ -160,6 +162,7 @@ Result<Drift> find_drift(Inspection inspection, const Directory& directory,
   const auto steps = SYZYGY_TRY(steps_of_history(directory, applied, request));
   const auto unfinished = SYZYGY_TRY(unfinished_steps(inspection.snapshot, directory, request));
   imitate(inspection, steps, options.scratch);
+  options.only_schema = inspection.only_schema;
   const auto replay = SYZYGY_TRY(Replay::open(std::move(options)));
   SYZYGY_TRY(replay->apply_all(steps));
   auto expected = SYZYGY_TRY(replay->describe());

@@ -30,11 +30,13 @@ struct Inspection {
   std::string working_schema = {};  // of unqualified names; empty if none exists
   std::string migrating_role = {};  // taken to be the owner of the history; empty if there is none
   bool path_names_schema = false;   // the search path resolves to the working schema by its name, not by "$user"
+  std::string only_schema = {};     // as in read_postgres_catalog()
 };
 
-// `target` was opened with the other two arguments. Reads again if a migration ran meanwhile or held a lock. Errors:
+// `target` was opened with `url` and `options`. Reads again if a migration ran meanwhile or held a lock. Errors:
 // those of the Target; DATABASE_BUSY; DATABASE_MISSING, for a file.
-Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options);
+Result<Inspection> inspect(applier::Target& target, const std::string& url, const db::TargetOptions& options,
+                           const std::string& only_schema = "");
 
 struct Drift {
   std::vector<Difference> differences;

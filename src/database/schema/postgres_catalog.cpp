@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "db/quote.h"
 #include "schema/catalog.h"
 #include "schema/postgres_queries.h"
 #include "schema/postgres_text.h"
@@ -20,10 +21,11 @@ constexpr std::size_t kViewsPerQueryMax = 100;
 
 class PostgresCatalog {
  public:
-  PostgresCatalog(const ReadRows& read, Duration lock_timeout)
+  PostgresCatalog(const ReadRows& read, Duration lock_timeout, const std::string& only_schema)
       : read_(read),
-        settings_(fmt::format("{} union all select pg_catalog.set_config('lock_timeout', '{}', true)", kCatalogSettings,
-                              lock_timeout.count())) {}
+        settings_(fmt::format("{} union all select pg_catalog.set_config('lock_timeout', '{}', true) "
+                              "union all select pg_catalog.set_config('syzygy.only_schema', {}, true)",
+                              kCatalogSettings, lock_timeout.count(), db::quoted_literal(only_schema))) {}
 
   db::Sql<Description> describe() {
     each_row("select current_setting('server_version_num')",
@@ -84,8 +86,9 @@ class PostgresCatalog {
 
 }  // namespace
 
-db::Sql<Description> read_postgres_catalog(const ReadRows& read, Duration lock_timeout) {
-  return PostgresCatalog(read, lock_timeout).describe();
+db::Sql<Description> read_postgres_catalog(const ReadRows& read, Duration lock_timeout,
+                                           const std::string& only_schema) {
+  return PostgresCatalog(read, lock_timeout, only_schema).describe();
 }
 
 }  // namespace syzygy::schema

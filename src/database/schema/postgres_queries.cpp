@@ -18,7 +18,8 @@ const std::string_view kCatalogScope = R"sql(
 with dependents as (select classid, objid from pg_depend
   where deptype = 'e' or (deptype = 'i' and classid in ('pg_proc'::regclass, 'pg_cast'::regclass))),
 schemas as (select * from pg_namespace
-  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target', 'syzygy_dropped', 'syzygy_rehearsal')),
+  where nspname !~ '^pg_' and nspname not in ('information_schema', 'syzygy', 'syzygy_target', 'syzygy_dropped', 'syzygy_rehearsal')
+    and current_setting('syzygy.only_schema') in ('', nspname::text)),
 relations as not materialized (select * from pg_class where relnamespace = any (array(select oid from schemas))
   and oid not in (select objid from dependents where classid = 'pg_class'::regclass)),
 routines as not materialized (select * from pg_proc where pronamespace = any (array(select oid from schemas))
@@ -52,6 +53,7 @@ namespace {
 
 // The version of an extension depends on when it was installed, and a restore does not keep it.
 constexpr std::string_view kSchemasAndExtensions = R"sql(
+select * from (
 select 'n' || oid, 'schema', quote_ident(nspname), '', nspowner::regrole::text from schemas
 where oid not in (select objid from dependents where classid = 'pg_namespace'::regclass)
 union all
@@ -65,7 +67,8 @@ select 'e' || oid, 'event trigger', quote_ident(evtname), concat_ws(' ', 'ON ' |
   'EXECUTE FUNCTION ' || evtfoid::regprocedure,
   case evtenabled when 'D' then 'DISABLED' when 'R' then 'ENABLED REPLICA' when 'A' then 'ENABLED ALWAYS' end), ''
 from pg_event_trigger
-where evtname !~ '^syzygy_' and oid not in (select objid from dependents where classid = 'pg_event_trigger'::regclass))sql";
+where evtname !~ '^syzygy_' and oid not in (select objid from dependents where classid = 'pg_event_trigger'::regclass)
+) outside_schemas (id, kind, name, definition, owner) where current_setting('syzygy.only_schema') = '')sql";
 
 // A sequence that belongs to a column is a part of its table.
 constexpr std::string_view kRelations = R"sql(
@@ -148,7 +151,7 @@ select 'o' || classid || '.' || objid, type, identity, '', '' from (
   select tableoid, oid, cfgnamespace from pg_ts_config union all
   select tableoid, oid, dictnamespace from pg_ts_dict) rare (classid, objid, namespace),
   pg_identify_object(classid, objid, 0)
-where objid >= 16384 and (namespace = 0 or namespace in (select oid from schemas))
+where objid >= 16384 and ((namespace = 0 and current_setting('syzygy.only_schema') = '') or namespace in (select oid from schemas))
   and (classid, objid) not in (select classid, objid from dependents))sql";
 
 // A view's columns follow from its query, except for their defaults. DEFAULT NULL may not survive a restore, and means

@@ -1,7 +1,7 @@
 // postgres_queries.h - the catalog queries behind a description, for PostgreSQL 13 and later.
 //
-// Each needs kCatalogScope before it, and the settings of kCatalogSettings. An ID is a letter for the catalog and an
-// OID.
+// Each needs kCatalogScope before it, the settings of kCatalogSettings, and syzygy.only_schema. An ID is a letter for
+// the catalog and an OID.
 #pragma once
 
 #include <span>

@@ -83,7 +83,7 @@ class PostgresReplay final : public Replay {
       if (rows && !ended) return ended;
       return rows;
     };
-    auto description = read_postgres_catalog(read, Duration{0});
+    auto description = read_postgres_catalog(read, Duration{0}, options_.only_schema);
     if (!description) return scratch::scratch_failure("read the schema", description.error());
     remove_tool_table(*description, tool_table_);
     return std::move(*description);

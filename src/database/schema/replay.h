@@ -28,6 +28,7 @@ struct ReplayOptions {
   // and replaces both that and the tool's table.
   std::optional<migration::PlannedStep> setup = std::nullopt;
   std::optional<migration::PlannedStep> dump = std::nullopt;
+  std::string only_schema = {};  // to describe; as in read_postgres_catalog()
 };
 
 class Replay {

@@ -4,8 +4,25 @@
 
 #include "base/name.h"
 #include "base/shell.h"
+#include "migration/plan/tenant_flag.h"
 
 namespace syzygy::migration {
+namespace {
+
+bool concerns_one_tenant(const suggested::Command& command, const CommandFlags& flags,
+                         const std::vector<std::string>& arguments) {
+  using namespace suggested;
+  const auto is_any = [&](std::initializer_list<Command> commands) {
+    return std::ranges::count(commands, command.name, &Command::name) > 0;
+  };
+  const bool is_for_lead = flags.database.ends_with(std::string(kTenantFlag) + kLeadTenant);
+  if (!is_for_lead) return !is_any({kAbandon, kGuardInstall, kMigrate, kRedo, kResolve});
+  // Advice for the lead holds for every tenant, unless it depends on what the operator has seen in this schema.
+  return is_any({kHistory, kHistoryMarkApplied, kHistoryRepair}) ||
+         std::ranges::count(arguments, std::string("--at")) > 0;
+}
+
+}  // namespace
 
 std::string suggest(const suggested::Command& command, const CommandFlags& flags,
                     const std::vector<std::string>& arguments) {
@@ -23,7 +40,8 @@ std::string missing_flags(const suggested::Command& command, const CommandFlags&
   };
   add(suggested::kTarget, "--target", flags.target);
   add(suggested::kRound, "--party", flags.round);
-  add(suggested::kDatabase, "--database", flags.database);
+  add(suggested::kDatabase, "--database",
+      concerns_one_tenant(command, flags, arguments) ? flags.database : for_all_tenants(flags.database));
   add(suggested::kDirectory, "--dir", flags.directory);
   add(suggested::kDaemon, "--daemon", flags.daemon);
   add(suggested::kCredentials, "--token-file", flags.credentials);

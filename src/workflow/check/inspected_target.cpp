@@ -47,10 +47,13 @@ Result<std::vector<migration::AppliedStep>> applied_in(const InspectedTarget& da
 
 }  // namespace
 
-Result<DriftReport> drift_report(const Context& context, const std::vector<std::string>& ignore) {
+Result<DriftReport> drift_report(const Context& context, const DriftOptions& options) {
   auto files = SYZYGY_TRY(read_project(context));
   auto database = SYZYGY_TRY(open_for_inspection(context, files));
-  auto inspection = SYZYGY_TRY(schema::inspect(*database.target, context.config.database, database.options));
+  std::string only_schema;
+  if (options.is_own_schema_only) only_schema = SYZYGY_TRY(database.target->default_schema());
+  auto inspection =
+      SYZYGY_TRY(schema::inspect(*database.target, context.config.database, database.options, only_schema));
   const auto applied = SYZYGY_TRY(applied_in(database, inspection.snapshot, files.directory));
   DriftReport report{database.target->describe(), inspection.snapshot.applied.size(),
                      inspection.description.invalid_indexes};
@@ -59,7 +62,7 @@ Result<DriftReport> drift_report(const Context& context, const std::vector<std::
   report.drift = SYZYGY_TRY(schema::find_drift(std::move(inspection), files.directory, applied, replay_request(context),
                                                replay_options(context, files)));
   report.ignored = std::erase_if(report.drift.differences, [&](const schema::Difference& difference) {
-    return schema::is_ignored(difference, ignore);
+    return schema::is_ignored(difference, options.ignore);
   });
   return report;
 }

@@ -23,8 +23,13 @@ struct DriftReport {
   std::size_t ignored = 0;
 };
 
-// Compares the database with a replay of its applied migrations. `ignore` has patterns of objects.
-Result<DriftReport> drift_report(const Context& context, const std::vector<std::string>& ignore);
+struct DriftOptions {
+  std::vector<std::string> ignore;  // patterns of objects
+  bool is_own_schema_only = false;  // the rest of the database belongs to other tenants, or to all
+};
+
+// Compares the database with a replay of its applied migrations.
+Result<DriftReport> drift_report(const Context& context, const DriftOptions& options);
 
 // Checks every migration that is pending in the configured database, which must be PostgreSQL.
 Result<std::vector<rows::RowCheck>> row_checks_of(const Context& context, Duration time_limit);

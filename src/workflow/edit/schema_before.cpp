@@ -73,7 +73,7 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
   SchemaBefore before;
   std::set<std::string> applied;  // the files
   if (!config.database.empty()) {
-    const auto history = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Unadopted::kAccept));
+    const auto history = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Applied::kAnywhere));
     std::vector<migration::Migration> matched = migrations;
     migration::match_history(matched, history);
     matched = migration::as_written(std::move(matched));

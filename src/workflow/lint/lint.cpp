@@ -128,6 +128,10 @@ std::vector<bool> select_pending(const std::vector<migration::Migration>& migrat
 Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
                              migration::LintOptions& options) {
   if (database.empty() || options.dialect != migration::Dialect::kPostgres) return {};
+  if (!context.config.tenants.empty()) {
+    context.reporter.info("note: the lead's table sizes say nothing about the tenants', so lint does not use them");
+    return {};
+  }
   live = SYZYGY_TRY(context.database.catalog(context, database));
   options.catalogue = &live.schema;
   options.server = live.server;
@@ -170,7 +174,7 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
   if (!args.since.empty()) files.changed = SYZYGY_TRY(changed_since(scope.directory, args.since));
   std::vector<migration::AppliedStep> applied;
   if (!config.database.empty()) {
-    applied = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Unadopted::kRefuse));
+    applied = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Applied::kEverywhere));
     migration::match_history(directory.migrations, applied);
   }
   LiveSchema live;

@@ -17,6 +17,7 @@
 #include "workflow/repair/dropped.h"
 #include "workflow/run/dropped_data.h"
 #include "workflow/run/tool_history.h"
+#include "workflow/tenants/visit.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
@@ -59,6 +60,7 @@ class Doctor {
     if (!config_.database.empty()) check_database();
     if (!config_.database.empty()) check_copies();
     if (!config_.dir.empty()) check_directory();
+    if (!config_.database.empty() && !config_.tenants.empty()) check_tenants();
     return {std::move(findings_), std::move(skipped_)};
   }
 
@@ -430,6 +432,34 @@ class Doctor {
                  migration::suggest(migration::suggested::kHistory, command_flags(config_)));
     }
     good("history", fmt::format("agrees with the directory; {} pending", current->plan.steps.size()));
+  }
+
+  // Adds what is wrong or doubtful in this tenant, unless the lead or another tenant has the same finding.
+  void check_tenant(const Context& tenant, std::set<std::string>& causes) {
+    Doctor doctor(tenant);
+    doctor.check_database();
+    doctor.check_copies();
+    if (!config_.dir.empty()) doctor.check_directory();
+    for (const db::Finding& finding : doctor.findings_) {
+      const std::string name = "tenant " + tenant.config.tenant + ": " + finding.name;
+      const bool is_new = causes.insert(finding.name + "\n" + finding.cause).second;
+      if (is_new && !finding.ok) bad(name, finding.cause, finding.next);
+      if (is_new && finding.ok && doctor.skipped_.contains(finding.name)) skipped(name, finding.cause, finding.next);
+    }
+  }
+
+  void check_tenants() {
+    std::set<std::string> causes;
+    for (const db::Finding& finding : findings_) causes.insert(finding.name + "\n" + finding.cause);
+    std::size_t count = 0;
+    const auto done = read_each_tenant(context_, [&](const Context& tenant) -> Result<void> {
+      if (!tenant.config.lead) return {};
+      check_tenant(tenant, causes);
+      ++count;
+      return {};
+    });
+    if (!done) return bad("tenants", done.error().message, "");
+    good("tenants", "checked " + quantity(count, "tenant"));
   }
 
   const Context& context_;

@@ -31,10 +31,8 @@ Attempt<dropped::CopySession> open_copies(const Context& context) {
 
 // Tenants have tables of the same names, so a name alone could select another one's copy.
 Attempt<std::vector<dropped::Copy>> copies_in_scope(const Context& context, dropped::CopySession& session) {
-  auto copies = SYZYGY_TRY(from_copies(context, dropped::list_copies(session)));
-  if (context.config.application_given)
-    std::erase_if(copies, [&](const dropped::Copy& copy) { return copy.application != context.config.application; });
-  return copies;
+  const Config& config = context.config;
+  return from_copies(context, dropped::list_copies(session, config.application_given ? config.application : ""));
 }
 
 std::string forecast_text(const dropped::RestoreForecast& forecast, bool is_column, bool dry_run) {
@@ -179,6 +177,11 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
                                     .allows_outdated = options.allow_outdated},
                                    observer);
   context.reporter.show("");
+  // A rerun after one tenant has failed passes over those that are done.
+  const bool has_tenants = context.config.lead || !context.config.tenants.empty();
+  const bool was_restored = chosen.copy->state == dropped::Copy::State::kRestored && options.as.empty();
+  if (has_tenants && was_restored && !restored && restored.error().reason == "RESTORE_EXISTS")
+    restored.error().reason = "COPY_RESTORED";
   RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};
   if (!options.dry_run) report.advice = advice_after(context, *chosen.copy, options);
   return AnyRestoreReport(std::move(report));
@@ -209,8 +212,8 @@ Attempt<PurgeReport> purge_dropped(const Context& context, const DroppedOptions&
 CopyFindings diagnose_copies(const Context& context) {
   const Config& config = context.config;
   CopyFindings found;
-  auto session = dropped::CopySession::open(config.database, target_options(context));
-  const auto copies = session ? dropped::list_copies(*session) : std::unexpected(session.error());
+  auto session = open_copies(context);
+  const auto copies = session ? copies_in_scope(context, *session) : std::unexpected(session.error());
   if (!copies) return found;
   if (config.keep_dropped.count() == 0) {
     found.cautions.push_back(

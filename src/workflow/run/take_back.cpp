@@ -9,8 +9,17 @@
 namespace syzygy::workflow {
 namespace {
 
+Result<void> check_tenants_known(const Config& config, const history::Snapshot& snapshot) {
+  if (!snapshot.leads_tenants || !config.tenants.empty() || config.lead) return {};
+  return failure(
+      ErrorCode::kFailedPrecondition, "TENANTS_MISSING",
+      "this schema is the lead of tenants, which would keep the migration. Nothing was changed. Set tenants in "
+      "syzygy.toml, or SYZYGY_TENANTS");
+}
+
 Result<migration::MigrationPlan> plan_redo(const Config& config, Migrations& migrations,
                                            const history::Snapshot& snapshot) {
+  SYZYGY_TRY(check_tenants_known(config, snapshot));
   if (!snapshot.backfills.empty()) {
     return failure(ErrorCode::kFailedPrecondition, "BACKFILL_INCOMPLETE",
                    "the backfill of migration " + snapshot.backfills.front().step.id.value +
@@ -40,13 +49,17 @@ Result<bool> is_coordinated(const Context& context) {
   return !allowed;
 }
 
-Result<Ended> run_abandon(const Context& context, Migrations& migrations, const AbandonOptions& args) {
+Result<Ended> run_abandon(const Context& context, Migrations& migrations, const AbandonOptions& args,
+                          const std::function<Result<void>()>& precondition) {
   const migration::Abandonment abandonment{.id = migration::migration_id(StepId{args.migration}),
                                            .undos = {},
                                            .begun = {},
                                            .ignore_gate = args.ignore_gate || context.config.local,
-                                           .by_hand = args.by_hand};
-  const auto plan = [&](const auto& snapshot) {
+                                           .by_hand = args.by_hand,
+                                           .lead_lacks_it = context.config.lead != nullptr};
+  const auto plan = [&](const history::Snapshot& snapshot) -> Result<migration::MigrationPlan> {
+    SYZYGY_TRY(check_tenants_known(context.config, snapshot));
+    if (precondition) SYZYGY_TRY(precondition());
     return plan_abandonment(abandonment, migrations.directory(), snapshot, migrations.target(),
                             plan_request(context.config));
   };

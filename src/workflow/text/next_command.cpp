@@ -11,7 +11,7 @@ std::string complete_command(const v1::NextCommand& next, const Config& config) 
   std::string text = "syzygy";
   for (int i = 0; i < words.size(); ++i) {
     if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !config.database.empty()) {
-      text += command_flags(config).database;
+      text += migration::for_all_tenants(command_flags(config).database);
       ++i;
     } else {
       text += " " + migration::shell_argument(words[i]);

@@ -29,9 +29,12 @@ std::string flag_text(const char* name, const std::string& value, const std::str
 
 std::string database_flags(const Config& config) {
   static const Config kDefault;
+  // A tenant is reached through the lead, so that no message has a shard's URL.
+  if (config.lead) return database_flags(*config.lead) + migration::kTenantFlag + for_shell(config.tenant);
   return (config.database_from_url ? " --database \"$DATABASE_URL\"" : database(config.database)) +
          password_command(config.password_command) +
-         flag_text("--application", config.application, kDefault.application);
+         flag_text("--application", config.application, kDefault.application) +
+         (config.tenants_given ? " --tenants " + for_shell(config.tenants) : "");
 }
 
 std::string directory_flags(const Config& config) {
@@ -74,9 +77,10 @@ std::string daemon_flags(const Config& config) {
 std::string connection_flags(const Config& config) { return database_flags(config) + daemon_flags(config); }
 
 migration::CommandFlags command_flags(const Config& config) {
+  const std::string lead = config.tenants.empty() ? "" : std::string(migration::kTenantFlag) + kLeadTenant;
   return {.target = flag_text("--target", config.target, ""),
           .round = round_flags(config),
-          .database = config.database.empty() ? "" : database_flags(config),
+          .database = config.database.empty() ? "" : database_flags(config) + lead,
           .directory = directory_flags(config),
           .daemon = daemon_flags(config),
           .reason = " --reason \"...\"",

@@ -1,0 +1,34 @@
+// tenant_query.h - what list_tenants() reads from the lead and from each shard. Each call opens its own connection.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "db/connection.h"
+#include "workflow/context.h"
+
+namespace syzygy::workflow {
+
+struct DatabaseSchemas {
+  std::string name;
+  std::string identity;           // equal if two URLs lead to the same database; differs for a physical clone
+  std::set<std::string> schemas;  // that the role may use
+};
+
+struct TenantRows {
+  DatabaseSchemas database;
+  std::vector<std::string> search_path;  // its existing schemas; the first is the lead
+  db::Rows rows;                         // schema and database, either of which may be empty
+  bool is_leads_application = true;      // false: --app might be meant to select a tenant
+};
+
+// Runs Config::tenants as a single read-only statement. Errors: DATABASE_...; TENANTS_INVALID.
+Result<TenantRows> run_tenant_query(const Context& lead);
+
+Result<DatabaseSchemas> read_shard_schemas(const Context& lead, const std::string& url,
+                                           const std::string& password_command);
+
+std::unexpected<Error> invalid_tenants(std::string message);
+
+}  // namespace syzygy::workflow
