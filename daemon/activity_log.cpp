@@ -1,19 +1,56 @@
 #include "daemon/activity_log.h"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
+#include <set>
 
 namespace syzygy::daemon {
 namespace {
 
-constexpr std::string_view kActivityPrefix = "activity/";  // the engine ignores keys that it does not know
+constexpr std::string_view kActivityPrefix =
+    "activity";  // of both parts; the engine ignores keys that it does not know
 constexpr std::size_t kActivityScanPage = 500;
 constexpr int kActivityTries = 20;
 
-std::string activity_key(const std::string& target) { return std::string(kActivityPrefix) + target; }
+struct StoredPart {
+  api::ActivityPart part;
+  std::string key;
+  std::optional<store::Loaded> loaded = {};
 
-api::ActivityRecord activity_of(const std::optional<store::Loaded>& loaded) {
-  return loaded ? api::decode_activity(loaded->bytes).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
+  [[nodiscard]] api::ActivityRecord decoded() const {
+    return loaded ? api::decode_activity(loaded->bytes, part).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
+  }
+};
+using StoredParts = std::array<StoredPart, 2>;
+
+Result<StoredParts> load_activity(store::Store& store, const std::string& target) {
+  const std::string prefix(kActivityPrefix);
+  StoredParts parts = {{{api::ActivityPart::kTarget, prefix + "/" + target},
+                        {api::ActivityPart::kTenants, prefix + "-tenants/" + target}}};
+  for (StoredPart& part : parts) part.loaded = SYZYGY_TRY(store.load(part.key));
+  return parts;
+}
+
+std::string target_of_activity_key(const std::string& key) { return key.substr(key.find('/') + 1); }
+
+api::ActivityRecord activity_of(const StoredParts& parts) {
+  api::ActivityRecord own = parts[0].decoded();
+  api::ActivityRecord of_tenants = parts[1].decoded();
+  return {std::move(own.backfills), std::move(own.holds), std::move(of_tenants.tenant_backfills),
+          std::move(of_tenants.tenants)};
+}
+
+std::vector<store::Change> activity_changes(const StoredParts& parts, const api::ActivityRecord& record) {
+  std::vector<store::Change> changes;
+  for (const auto& [part, key, loaded] : parts) {
+    store::Change change{.key = key, .bytes = api::encode_activity(record, part), .hint = false};
+    if (change.bytes == (loaded ? loaded->bytes : api::encode_activity({}, part))) continue;
+    if (loaded) change.expected = loaded->version;
+    changes.push_back(std::move(change));
+  }
+  return changes;
 }
 
 std::unexpected<Error> activity_unavailable(const char* why) {
@@ -103,20 +140,23 @@ Result<void> ActivityLog::refresh() {
   std::map<std::string, store::Version> stored;
   for (std::string after;;) {
     const auto page = SYZYGY_TRY(store_.scan(kActivityPrefix, after, kActivityScanPage));
-    for (const store::Listed& listed : page) stored.emplace(listed.key.substr(kActivityPrefix.size()), listed.version);
+    for (const store::Listed& listed : page) stored.emplace(listed.key, listed.version);
     if (page.size() < kActivityScanPage) break;
     after = page.back().key;
   }
   if (stored.empty() && versions_.empty()) return {};
   SYZYGY_TRY(read_clock());
-  for (const auto& [target, version] : stored) {
-    if (const auto known = versions_.find(target); known != versions_.end() && known->second == version) continue;
-    const auto loaded = SYZYGY_TRY(store_.load(activity_key(target)));
-    versions_[target] = version;
-    publish(target, activity_of(loaded));
+  std::set<std::string> changed;
+  for (const auto& [key, version] : stored) {
+    const auto known = versions_.find(key);
+    if (known == versions_.end() || known->second != version) changed.insert(target_of_activity_key(key));
   }
-  for (const auto& [target, version] : versions_) {
-    if (!stored.contains(target)) publish(target, {});  // the store was restored or reset
+  for (const auto& [key, version] : versions_) {
+    if (!stored.contains(key)) changed.insert(target_of_activity_key(key));  // the store was restored or reset
+  }
+  for (const std::string& target : changed) {
+    const auto parts = SYZYGY_TRY(load_activity(store_, target));
+    publish(target, activity_of(parts));
   }
   versions_ = std::move(stored);
   return {};
@@ -124,19 +164,16 @@ Result<void> ActivityLog::refresh() {
 
 Result<void> ActivityLog::write(const std::string& target, const Reports& reports) {
   for (int i = 0; i < kActivityTries; ++i) {
-    store::Change change;
-    change.key = activity_key(target);
-    change.hint = false;
-    const auto loaded = SYZYGY_TRY(store_.load(change.key));
+    const auto parts = SYZYGY_TRY(load_activity(store_, target));
     const auto now = SYZYGY_TRY(read_clock());
-    api::ActivityRecord record = activity_of(loaded);
-    if (loaded) change.expected = loaded->version;
+    api::ActivityRecord record = activity_of(parts);
     for (const auto& waiter : reports) record = api::with_report(std::move(record), waiter.first, now);
-    if (!loaded && record.empty()) return {};
-    change.bytes = api::encode_activity(record);
-    const auto done = SYZYGY_TRY(store_.commit({&change, 1}));
-    if (done.front().outcome != store::CommitOutcome::kCommitted) continue;  // a report may be applied twice
-    versions_[target] = done.front().version;
+    const std::vector<store::Change> changes = activity_changes(parts, record);
+    std::vector<store::CommitResult> done;
+    if (!changes.empty()) done = SYZYGY_TRY(store_.commit(changes));
+    const auto is_committed = [](const auto& result) { return result.outcome == store::CommitOutcome::kCommitted; };
+    if (!std::ranges::all_of(done, is_committed)) continue;  // a report may be applied twice
+    for (std::size_t at = 0; at < changes.size(); ++at) versions_[changes[at].key] = done[at].version;
     publish(target, std::move(record));
     return {};
   }

@@ -1,4 +1,5 @@
-// activity_log.h - the activity records (api/activity.h) in the daemon's store: one per target, without history.
+// activity_log.h - the activity records (api/activity.h) in the daemon's store: a key per target and part, without
+// history.
 //
 // Daemons that share a store update a record by compare-and-swap, and poll for each other's changes. Reads are served
 // from memory. A record that cannot be decoded counts as empty, because clients repeat what matters. Owns one thread.
@@ -45,7 +46,7 @@ class ActivityLog final : public api::ActivityKeeper {
   store::Store& store_;
   const Duration poll_;
   const OnChange on_change_;
-  std::map<std::string, store::Version> versions_;  // by target; used only by the thread
+  std::map<std::string, store::Version> versions_;  // by key; used only by the thread
   bool loaded_ = false;                             // the same
 
   mutable std::mutex mutex_;

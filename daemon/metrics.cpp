@@ -19,12 +19,18 @@ struct ActivityTotals {
   std::size_t unfinished = 0;
   std::size_t failed = 0;
   std::size_t held_targets = 0;
+  std::size_t tenants_behind = 0;
+  std::size_t failed_tenants = 0;
   Duration longest_without_worker{0};
 };
 
 void add_activity(const api::ActivityPage::Target& target, Instant now, ActivityTotals& totals) {
   if (!target.record.holds.empty()) ++totals.held_targets;
-  for (const auto& entry : target.record.backfills) {
+  if (const auto& tenants = target.record.tenants) {
+    totals.tenants_behind += tenants->value.behind;
+    totals.failed_tenants += tenants->value.failed;
+  }
+  for (const auto& entry : api::listed_backfills(target.record)) {
     if (!entry.value.background || entry.value.finished()) continue;
     ++totals.unfinished;
     if (entry.value.state == activity::State::kFailed) ++totals.failed;
@@ -63,6 +69,9 @@ class TargetSeries {
     add(target, "failed_backfills", "Background backfills that have failed.", of.failed);
     add(target, "backfill_without_worker_seconds", "Longest time that a background backfill has had no worker.",
         of.longest_without_worker);
+    add(target, "tenants_behind", "Tenants that the last run has yet to migrate, including the failed.",
+        of.tenants_behind);
+    add(target, "failed_tenants", "Tenants in which the last run failed.", of.failed_tenants);
   }
 
   void append_to(std::vector<prometheus::MetricFamily>& families) && {

@@ -2868,6 +2868,9 @@ components:
           description: "only in responses"
           allOf:
             - $ref: "#/components/schemas/ActivityStatus"
+        tenant:
+          type: string
+          description: "Only in responses. A migration is listed once, with the values of this tenant, which is the most urgent. Absent: those of the target itself"
     Backfill.State:
       type: string
       description: "STATE_UNSPECIFIED: rejected. STATE_QUEUED: unfinished, without a worker. A RUNNING backfill whose worker stops reporting is listed as QUEUED."
@@ -2890,6 +2893,63 @@ components:
         - THROTTLE_LOCK
         - THROTTLE_MIGRATION
         - THROTTLE_OTHER
+    TenantBackfills:
+      type: object
+      description: "Backfills in one tenant of the target."
+      properties:
+        tenant:
+          type: string
+        backfills:
+          type: array
+          description: "at most 50"
+          items:
+            $ref: "#/components/schemas/Backfill"
+        allBackfills:
+          type: boolean
+          description: "as in ReportActivityRequest, for this tenant only"
+    Tenants:
+      type: object
+      description: "How far a run has got with the target's tenants."
+      properties:
+        total:
+          type: integer
+          minimum: 0
+        behind:
+          type: integer
+          minimum: 0
+          description: "includes the failed; at most `total`"
+        failed:
+          type: integer
+          minimum: 0
+          description: "at most `behind`"
+        failedNames:
+          type: array
+          description: "the daemon keeps 20, and no more than `failed`"
+          items:
+            type: string
+        step:
+          type: string
+          description: "display name of the current step. Absent: several, or none"
+        work:
+          $ref: "#/components/schemas/Tenants.Work"
+        django:
+          type: boolean
+          description: "the run is manage.py migrate"
+        ended:
+          type: boolean
+          description: "the process has exited, or stopped reporting"
+        status:
+          description: "only in responses"
+          allOf:
+            - $ref: "#/components/schemas/ActivityStatus"
+    Tenants.Work:
+      type: string
+      description: "What the run does, which determines the advice. WORK_UNSPECIFIED: also stands for any value that the daemon does not know."
+      enum:
+        - WORK_UNSPECIFIED
+        - WORK_PRE_DEPLOY
+        - WORK_POST_DEPLOY
+        - WORK_REVERT
     UsageHold:
       type: object
       description: "A migration that --unused-for holds."
@@ -2999,6 +3059,20 @@ components:
         holdReleased:
           type: boolean
           description: "removes this party's hold, and the holds of every party whose process has ended"
+        tenants:
+          description: "Replaces the target's entry, except that a post-deploy run with none behind leaves that of other unfinished work. Absent: no change"
+          allOf:
+            - $ref: "#/components/schemas/Tenants"
+        tenantBackfills:
+          type: array
+          description: "at most 100; applied in order"
+          items:
+            $ref: "#/components/schemas/TenantBackfills"
+        listedTenants:
+          type: array
+          description: "removes the backfills of every other tenant; at most 20,000. Empty: no change"
+          items:
+            type: string
     ReportActivityResponse:
       type: object
       properties: {}
@@ -3015,6 +3089,10 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/UsageHold"
+        tenants:
+          description: "absent: no report for an hour or, if some were behind, for 30 days"
+          allOf:
+            - $ref: "#/components/schemas/Tenants"
     ListActivityResponse:
       type: object
       properties:

@@ -139,6 +139,42 @@ TEST(Activity, NumbersAreClampedSoThatTheRecordStaysReadable) {
             "output.");
 }
 
+TEST(Activity, TenantsOfASilentRunNeedAnOperator) {
+  const auto record = api::with_report({}, {.tenants = activity::Tenants{.total = 3, .behind = 2}}, kStart);
+  const auto cause_after = [&](Duration silence) {
+    const auto entry = api::activity_at(record, kStart + silence).tenants;
+    return entry ? api::tenants_cause("orders", *entry) : api::Cause{};
+  };
+  EXPECT_EQ(cause_after(89s).attention, api::Attention::kWorks);
+  EXPECT_EQ(cause_after(90s).attention, api::Attention::kNeedsSomebody);
+  EXPECT_EQ(cause_after(48h).text, "2 of 3 tenants are behind. The run has stopped. Rerun the same command.");
+  EXPECT_EQ(cause_after(api::kActivityAgeMax).text, "");
+}
+
+activity::Report of_tenant(const std::string& tenant, State state) {
+  activity::Report report;
+  report.tenant_backfills.push_back({.tenant = tenant, .backfills = of_backfill(state).backfills});
+  EXPECT_TRUE(api::check_activity(report));
+  return report;
+}
+
+TEST(Activity, TenantsThatWaitTheirTurnShareOneAlertFromTheLastWork) {
+  api::ActivityRecord record;
+  for (const char* tenant : {"acme", "birch", "cedar"})
+    record = api::with_report(record, of_tenant(tenant, State::kQueued), kStart);
+  record = api::with_report(record, of_tenant("acme", State::kDone), kStart + 1h);
+  const auto alerts = api::backfill_alerts("orders", record, 15min, kStart);
+  ASSERT_EQ(alerts.size(), 1U);
+  EXPECT_EQ(alerts.front().from, kStart + 75min);
+}
+
+TEST(Activity, TenantsLeaveThePartThatReleasedDaemonsRead) {
+  const auto before = api::with_report({}, of_backfill(State::kQueued), kStart);
+  activity::Report report = of_tenant("acme", State::kRunning);
+  report.tenants = activity::Tenants{.total = 3, .behind = 2};
+  EXPECT_EQ(api::encode_activity(api::with_report(before, report, kStart)), api::encode_activity(before));
+}
+
 Result<void> store_report(ActivityLog& log, activity::Report report) {
   auto stored = std::make_shared<std::promise<Result<void>>>();
   auto result = stored->get_future();

@@ -51,6 +51,27 @@ TEST(ActivityOutbox, AListSupersedesTheWorkersLastProgress) {
   EXPECT_EQ(outbox.reports()[0].backfills.at(0).state, State::kCancelled);
 }
 
+TEST(ActivityOutbox, TenantsShareReportsAndKeepTheirOwnBackfills) {
+  ActivityOutbox outbox;
+  outbox.put(backfill_in(State::kRunning), "acme");
+  for (std::size_t i = 0; i < activity::kTenantBackfillsMax; ++i) outbox.put_all({}, "t" + std::to_string(i));
+  ASSERT_EQ(outbox.reports().size(), 2U);
+  EXPECT_FALSE(outbox.reports()[0].all_backfills);
+  outbox.delivered(outbox.revision());
+  ASSERT_EQ(outbox.reports().at(0).tenant_backfills.size(), 1U);
+  EXPECT_EQ(outbox.reports()[0].tenant_backfills[0].tenant, "acme");
+}
+
+TEST(ActivityOutbox, RepeatsTenantsOnlyWhileSomeAreBehind) {
+  for (const std::uint32_t behind : {0U, 1U}) {
+    ActivityOutbox outbox;
+    outbox.put(activity::Tenants{.total = 3, .behind = behind});
+    ASSERT_EQ(outbox.reports().size(), 1U);
+    outbox.delivered(outbox.revision());
+    EXPECT_EQ(outbox.reports().size(), behind);
+  }
+}
+
 TEST(ActivityOutbox, AReleaseReplacesTheHold) {
   ActivityOutbox outbox;
   outbox.put(activity::Hold{.id = "0003"});

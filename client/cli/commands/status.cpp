@@ -1,4 +1,4 @@
-// syzygy status: shows what each region runs, what is pending and why, backfills, and holds.
+// syzygy status: shows what each region runs, what is pending and why, tenants, backfills, and holds.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -28,6 +28,12 @@ boost::json::array json_list(const Messages& messages) {
   return list;
 }
 
+boost::json::object tenants_status_json(const v1::Tenants& tenants) {
+  boost::json::object out = boost::json::parse(to_json(tenants)).as_object();
+  for (const char* count : {"total", "behind", "failed"}) out.emplace(count, 0);  // Protobuf omits a zero
+  return out;
+}
+
 // The daemon serves a target from memory even while its store is down. Only the target list reports the outage.
 void warn_of_the_store(const Context& context, Client& client) {
   constexpr Duration kStoreAnswerMax{2'000};
@@ -40,7 +46,7 @@ void warn_of_the_store(const Context& context, Client& client) {
                         (listed ? listed->not_ready() : listed.error().message));
 }
 
-// The backfills and holds of --target, or of every target.
+// The tenants, backfills and holds of --target, or of every target.
 Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context, Client& client) {
   v1::ListActivityRequest request;
   request.set_target(context.settings.target);
@@ -57,22 +63,46 @@ Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context
 
 v1::TargetActivity to_show(v1::TargetActivity activity, Detail detail) {
   if (detail == Detail::kVerbose) return activity;
+  if (activity.tenants().behind() == 0) activity.clear_tenants();
   auto& backfills = *activity.mutable_backfills();
   const auto complete = [](const v1::Backfill& backfill) { return backfill.state() == v1::Backfill::STATE_DONE; };
   backfills.erase(std::remove_if(backfills.begin(), backfills.end(), complete), backfills.end());
   return activity;
 }
 
+bool is_idle_heading(const v1::Cause& heading) {
+  return heading.attention() == v1::ATTENTION_QUIET || heading.attention() == v1::ATTENTION_UNSPECIFIED;
+}
+
+// The rounds describe only the lead. False if no tenant is behind.
+bool head_with_tenants(const v1::Tenants& tenants, v1::Cause& heading) {
+  if (tenants.behind() == 0) return false;
+  const v1::Attention attention = tenants.status().cause().attention();
+  if (is_idle_heading(heading)) heading.Clear();
+  if (is_idle_heading(heading) || attention == v1::ATTENTION_NEEDS_SOMEBODY) heading.set_attention(attention);
+  return true;
+}
+
 // A target without a round is not idle while one of its backfills is unfinished. False if the heading stays.
 bool head_with_backfill(const v1::TargetActivity& activity, v1::Cause& heading) {
   const auto attention = [](const v1::Backfill& backfill) { return backfill.status().cause().attention(); };
   const auto first = std::ranges::min_element(activity.backfills(), {}, attention);
-  const bool is_idle = heading.attention() == v1::ATTENTION_QUIET || heading.attention() == v1::ATTENTION_UNSPECIFIED;
-  if (!is_idle || first == activity.backfills().end() || attention(*first) == v1::ATTENTION_QUIET) return false;
+  if (!is_idle_heading(heading) || first == activity.backfills().end() || attention(*first) == v1::ATTENTION_QUIET)
+    return false;
   heading.Clear();
   heading.set_attention(attention(*first));
   if (first->state() == v1::Backfill::STATE_RUNNING) heading.set_label("Backfilling");
   return true;
+}
+
+// `advice` follows the target's own report.
+std::string status_text(const Context& context, v1::Target target, const v1::TargetActivity& reported, Detail detail,
+                        const std::string& advice) {
+  const auto complete = command_completer(context.settings);
+  const std::string activity = activity_report(to_show(reported, detail), complete);
+  v1::Cause& heading = *target.mutable_cause();
+  const bool leads = head_with_tenants(reported.tenants(), heading) || head_with_backfill(reported, heading);
+  return target_report(target, complete, detail, leads ? activity : "") + advice + (leads ? "" : activity);
 }
 
 Exit one(const Context& context, Client& client, Detail detail) {
@@ -91,14 +121,14 @@ Exit one(const Context& context, Client& client, Detail detail) {
       cause.set_headline(in_region_terms(context.settings, cause.headline()));
       for (std::string& reason : *cause.mutable_reasons()) reason = in_region_terms(context.settings, reason);
     }
-    const auto complete = command_completer(context.settings);
-    const std::string activity = activity_report(to_show(reported, detail), complete);
-    const bool leads = head_with_backfill(reported, *target.mutable_cause());
-    fmt::print("{}{}{}", target_report(target, complete, detail, leads ? activity : ""),
-               missing_votes_advice(context.settings, target), leads ? "" : activity);
+    fmt::print("{}", status_text(context, target, reported, detail, missing_votes_advice(context.settings, target)));
     return kExitOk;
   }
+  if (reported.tenants().behind() > 0 && is_idle_heading(target.cause())) {
+    *target.mutable_cause() = reported.tenants().status().cause();
+  }
   boost::json::value out = boost::json::parse(to_json(target));
+  if (reported.has_tenants()) out.as_object()["tenants"] = tenants_status_json(reported.tenants());
   out.as_object()["backfills"] = json_list(reported.backfills());
   out.as_object()["holds"] = json_list(reported.holds());
   fmt::print("{}\n", boost::json::serialize(out));
@@ -164,7 +194,9 @@ Exit watch_one(const Context& context, Client& client, Detail detail) {
         if (context.settings.output == "json") {
           fmt::print("{}\n", to_json(change));
         } else if (first || change.gap()) {
-          fmt::print("{}", target_report(change.target(), command_completer(context.settings), detail));
+          const auto listed = reported_activity(context, client);  // the watch reports a lost connection
+          const auto reported = listed && !listed->empty() ? listed->front() : v1::TargetActivity();
+          fmt::print("{}", status_text(context, change.target(), reported, detail, ""));
         } else {
           for (const auto& event : change.events()) {
             const std::string line = workflow::event_line(event, change.target());

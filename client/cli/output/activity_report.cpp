@@ -15,10 +15,18 @@ std::string activity_heading(const v1::ActivityStatus& status) {
                      from.empty() ? "" : " from " + from);
 }
 
+std::string activity_with_commands(const v1::ActivityStatus& status, const workflow::CommandCompleter& complete) {
+  std::string out = activity_heading(status);
+  for (const v1::NextCommand& next : status.cause().next()) {
+    out += "    " + escape_controls(next.does()) + ": " + complete(next) + "\n";
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string activity_report(const v1::TargetActivity& target, const workflow::CommandCompleter& complete) {
-  std::string out;
+  std::string out = target.has_tenants() ? activity_with_commands(target.tenants().status(), complete) : "";
   for (const v1::UsageHold& hold : target.holds()) {
     out += activity_heading(hold.status());
     for (const v1::UsageHold::Evidence& evidence : hold.evidence()) {
@@ -27,12 +35,7 @@ std::string activity_report(const v1::TargetActivity& target, const workflow::Co
     }
     if (hold.evidence_omitted() > 0) out += fmt::format("    and {} more\n", hold.evidence_omitted());
   }
-  for (const v1::Backfill& backfill : target.backfills()) {
-    out += activity_heading(backfill.status());
-    for (const v1::NextCommand& next : backfill.status().cause().next()) {
-      out += "    " + escape_controls(next.does()) + ": " + complete(next) + "\n";
-    }
-  }
+  for (const v1::Backfill& backfill : target.backfills()) out += activity_with_commands(backfill.status(), complete);
   return out;
 }
 
@@ -42,6 +45,7 @@ std::string activity_lines(const v1::TargetActivity& target) {
     out += fmt::format("{:<24} {:<14} {}\n", escape_controls(target.target()), kind,
                        escape_controls(status.cause().text()));
   };
+  if (target.has_tenants()) add("TENANTS", target.tenants().status());
   for (const v1::UsageHold& hold : target.holds()) add("HELD", hold.status());
   for (const v1::Backfill& backfill : target.backfills()) add("BACKFILL", backfill.status());
   return out;

@@ -1,5 +1,5 @@
-// activity_report.h - formats a target's backfills and --unused-for holds for `syzygy status`. Pure. Text from other
-// processes is escaped.
+// activity_report.h - formats a target's tenants, backfills and --unused-for holds for `syzygy status`. Pure. Text from
+// other processes is escaped.
 #pragma once
 
 #include <string>

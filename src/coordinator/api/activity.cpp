@@ -1,6 +1,7 @@
 #include "api/activity.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -49,6 +50,56 @@ void clean_hold(activity::Hold& hold) {
   }
 }
 
+std::unexpected<Error> invalid_activity(const char* field, std::string message) {
+  return failure(ErrorCode::kInvalidArgument, "FIELD_INVALID", std::move(message), {{"field", field}});
+}
+
+Result<void> check_backfills(std::vector<activity::Backfill>& backfills, const std::string& tenant) {
+  if (backfills.size() > activity::kBackfillsMax) {
+    return invalid_activity("backfills", "a report can have at most " + std::to_string(activity::kBackfillsMax) +
+                                             " backfills; send the others in another report, without all_backfills");
+  }
+  for (activity::Backfill& backfill : backfills) {
+    SYZYGY_TRY(check_activity_name("backfills.id", "migration", backfill.id));
+    clean_backfill(backfill);
+    backfill.tenant = tenant;
+  }
+  return {};
+}
+
+Result<void> check_tenant_backfills(activity::Report& report) {
+  if (report.tenant_backfills.size() > activity::kTenantBackfillsMax) {
+    return invalid_activity("tenant_backfills", "tenant_backfills can have at most " +
+                                                    std::to_string(activity::kTenantBackfillsMax) +
+                                                    " entries; send the others in another report");
+  }
+  if (report.listed_tenants.size() > activity::kListedTenantsMax) {
+    return invalid_activity("listed_tenants", "listed_tenants can have at most " +
+                                                  std::to_string(activity::kListedTenantsMax) + " names; omit it");
+  }
+  for (std::string& name : report.listed_tenants) clean_label(name);
+  for (activity::TenantBackfills& list : report.tenant_backfills) {
+    clean_label(list.tenant);
+    if (list.tenant.empty()) {
+      return invalid_activity("tenant_backfills.tenant", "tenant_backfills.tenant is empty; name the tenant");
+    }
+    SYZYGY_TRY(check_backfills(list.backfills, list.tenant));
+  }
+  return {};
+}
+
+Result<void> check_tenants(activity::Tenants& tenants) {
+  if (tenants.failed > tenants.behind || tenants.behind > tenants.total) {
+    return invalid_activity(
+        "tenants", "the counts of tenants are inconsistent; total must include behind, and behind must include failed");
+  }
+  clean_label(tenants.step);
+  auto& names = tenants.failed_names;
+  names.resize(std::min({names.size(), std::size_t{tenants.failed}, activity::kFailedNamesMax}));
+  for (std::string& name : names) clean_label(name);
+  return {};
+}
+
 // Clears what describes a worker's current batch.
 void settle(activity::Backfill& backfill) {
   if (backfill.state == activity::State::kRunning) return;
@@ -77,23 +128,94 @@ void make_room(std::vector<Entry>& entries, std::size_t most, Ended ended) {
       std::ranges::min_element(entries, {}, [&](const Entry& one) { return std::pair(!ended(one.value), one.at); }));
 }
 
-void put_backfill(ActivityRecord& record, const activity::Report& report, activity::Backfill backfill, Instant now) {
-  const auto known =
-      std::ranges::find_if(record.backfills, [&](const auto& one) { return one.value.id == backfill.id; });
-  const bool is_known = known != record.backfills.end();
+void age_backfills(std::vector<ReportedBackfill>& entries, Instant now) {
+  std::erase_if(entries, [&](const ReportedBackfill& entry) { return has_expired(entry, now); });
+  for (ReportedBackfill& entry : entries) {
+    if (entry.value.state != activity::State::kRunning || now - entry.at < kActivityLease) continue;
+    entry.value.state = activity::State::kQueued;
+    entry.since = entry.at;
+    settle(entry.value);
+  }
+}
+
+// `is_read`: the entry comes from a reading of the database, and not from its worker.
+void put_backfill(std::vector<ReportedBackfill>& entries, ReportedBackfill entry, bool is_read) {
+  activity::Backfill& backfill = entry.value;
+  const auto known = std::ranges::find_if(entries, [&](const ReportedBackfill& other) {
+    return other.value.id == backfill.id && other.value.tenant == backfill.tenant;
+  });
+  const bool is_known = known != entries.end();
   const bool same_state = is_known && known->value.state == backfill.state;
-  if (report.all_backfills) {
+  if (is_read) {
     if (!is_known && backfill.finished()) return;                           // it may have finished long ago
     if (same_state && backfill.state == activity::State::kRunning) return;  // the worker knows more
   }
   settle(backfill);
-  ReportedBackfill entry{std::move(backfill), report.party, report.host, now, same_state ? known->since : now};
+  if (same_state) entry.since = known->since;
   if (is_known) {
     *known = std::move(entry);
     return;
   }
-  make_room(record.backfills, activity::kBackfillsMax, [](const activity::Backfill& one) { return one.finished(); });
-  record.backfills.push_back(std::move(entry));
+  make_room(entries, activity::kBackfillsMax, [](const activity::Backfill& other) {
+    return other.tenant.empty() ? other.finished() : other.state == activity::State::kQueued;
+  });
+  entries.push_back(std::move(entry));
+}
+
+// Whether a complete list of its tenant's backfills shows that the entry no longer exists.
+bool is_gone(const ReportedBackfill& entry, const std::vector<activity::Backfill>& all) {
+  const bool listed = std::ranges::find(all, entry.value.id, &activity::Backfill::id) != all.end();
+  return !listed && entry.value.background && !entry.value.finished();
+}
+
+// A worker takes the tenants in turn, so those that wait for it have not been without a worker.
+void note_worker(std::vector<ReportedBackfill>& entries, Instant now) {
+  for (ReportedBackfill& entry : entries) {
+    if (entry.value.state == activity::State::kQueued) entry.since = now;
+  }
+}
+
+void put_tenant_backfills(std::vector<ReportedBackfill>& entries, const activity::Report& report,
+                          const activity::TenantBackfills& list, Instant now) {
+  const auto remove = [&](const auto& matches) {
+    std::erase_if(entries,
+                  [&](const ReportedBackfill& entry) { return entry.value.tenant == list.tenant && matches(entry); });
+  };
+  if (list.all_backfills) remove([&](const ReportedBackfill& entry) { return is_gone(entry, list.backfills); });
+  for (const activity::Backfill& backfill : list.backfills) {
+    if (backfill.finished()) {
+      remove([&](const ReportedBackfill& entry) { return entry.value.id == backfill.id; });
+    } else {
+      put_backfill(entries, {backfill, report.party, report.host, now, now}, list.all_backfills);
+    }
+    const bool was_worked_on = backfill.state == activity::State::kRunning || backfill.state == activity::State::kDone;
+    if (was_worked_on && backfill.background && !list.all_backfills) note_worker(entries, now);
+  }
+}
+
+void put_tenants(ActivityRecord& record, Reported<activity::Tenants> entry) {
+  using Work = activity::Tenants::Work;
+  if (record.tenants) {
+    const activity::Tenants& before = record.tenants->value;
+    const activity::Tenants& after = entry.value;
+    // A scheduled run compares the tenants with the lead, which this work reaches last.
+    const bool lead_is_last = before.work == Work::kPreDeploy || before.work == Work::kRevert;
+    if (before.behind > 0 && lead_is_last && after.behind == 0 && after.work == Work::kPostDeploy) return;
+    if ((before.behind > 0) == (after.behind > 0)) entry.since = record.tenants->since;
+  }
+  record.tenants = std::move(entry);
+}
+
+bool is_more_urgent(const ReportedBackfill& entry, const ReportedBackfill& other) {
+  using activity::State;
+  constexpr std::array kByUrgency = {State::kFailed, State::kRunning, State::kQueued, State::kPaused};
+  const State state = entry.value.state;
+  if (state != other.value.state) {
+    return std::ranges::find(kByUrgency, state) < std::ranges::find(kByUrgency, other.value.state);
+  }
+  // The first failure, so that it alerts once. Otherwise the latest sign of a worker.
+  return state == State::kFailed ? entry.since < other.since
+                                 : std::pair(entry.since, entry.at) > std::pair(other.since, other.at);
 }
 
 void put_hold(ActivityRecord& record, const activity::Report& report, Instant now) {
@@ -111,37 +233,29 @@ void put_hold(ActivityRecord& record, const activity::Report& report, Instant no
 
 Result<void> check_activity(activity::Report& report) {
   if (!report.party.empty()) SYZYGY_TRY(check_activity_name("party", "party", report.party));
-  if (report.backfills.size() > activity::kBackfillsMax) {
-    return failure(ErrorCode::kInvalidArgument, "FIELD_INVALID",
-                   "a report can have at most " + std::to_string(activity::kBackfillsMax) +
-                       " backfills; send the others in another report, without all_backfills",
-                   {{"field", "backfills"}});
-  }
   if (report.hold && report.hold_released) {
-    return failure(ErrorCode::kInvalidArgument, "FIELD_INVALID", "hold and hold_released are both set; set only one",
-                   {{"field", "hold_released"}});
+    return invalid_activity("hold_released", "hold and hold_released are both set; set only one");
   }
   clean_label(report.host);
-  for (activity::Backfill& backfill : report.backfills) {
-    SYZYGY_TRY(check_activity_name("backfills.id", "migration", backfill.id));
-    clean_backfill(backfill);
-  }
+  SYZYGY_TRY(check_backfills(report.backfills, ""));
+  SYZYGY_TRY(check_tenant_backfills(report));
+  if (report.tenants) SYZYGY_TRY(check_tenants(*report.tenants));
   if (!report.hold) return {};
   clean_hold(*report.hold);
   return check_activity_name("hold.id", "migration", report.hold->id);
 }
 
 ActivityRecord activity_at(ActivityRecord record, Instant now) {
-  std::erase_if(record.backfills, [&](const ReportedBackfill& entry) { return has_expired(entry, now); });
-  for (ReportedBackfill& entry : record.backfills) {
-    if (entry.value.state != activity::State::kRunning || now - entry.at < kActivityLease) continue;
-    entry.value.state = activity::State::kQueued;
-    entry.since = entry.at;
-    settle(entry.value);
-  }
+  age_backfills(record.backfills, now);
+  age_backfills(record.tenant_backfills, now);
   std::erase_if(record.holds, [&](const ReportedHold& entry) { return now - entry.at >= kActivityLinger; });
   for (ReportedHold& entry : record.holds) {
     if (now - entry.at >= kActivityLease) entry.value.ended = true;
+  }
+  if (record.tenants) {
+    const Duration silence = now - record.tenants->at;
+    if (silence >= kActivityLease) record.tenants->value.ended = true;
+    if (silence >= (record.tenants->value.behind > 0 ? kActivityAgeMax : kActivityLinger)) record.tenants.reset();
   }
   return record;
 }
@@ -149,18 +263,36 @@ ActivityRecord activity_at(ActivityRecord record, Instant now) {
 ActivityRecord with_report(ActivityRecord record, const activity::Report& report, Instant now) {
   record = activity_at(std::move(record), now);
   if (report.all_backfills) {
-    std::erase_if(record.backfills, [&](const ReportedBackfill& entry) {
-      const bool listed =
-          std::ranges::find(report.backfills, entry.value.id, &activity::Backfill::id) != report.backfills.end();
-      return !listed && entry.value.background && !entry.value.finished();
+    std::erase_if(record.backfills, [&](const ReportedBackfill& entry) { return is_gone(entry, report.backfills); });
+  }
+  for (const activity::Backfill& backfill : report.backfills) {
+    put_backfill(record.backfills, {backfill, report.party, report.host, now, now}, report.all_backfills);
+  }
+  if (const auto& listed = report.listed_tenants; !listed.empty()) {
+    std::erase_if(record.tenant_backfills, [&](const ReportedBackfill& entry) {
+      return std::ranges::find(listed, entry.value.tenant) == listed.end();
     });
   }
-  for (const activity::Backfill& backfill : report.backfills) put_backfill(record, report, backfill, now);
+  for (const auto& list : report.tenant_backfills) put_tenant_backfills(record.tenant_backfills, report, list, now);
+  if (report.tenants) put_tenants(record, {*report.tenants, report.party, report.host, now, now});
   if (report.hold) put_hold(record, report, now);
   if (report.hold_released) {
     std::erase_if(record.holds, [&](const ReportedHold& one) { return one.party == report.party || one.value.ended; });
   }
   return activity_at(std::move(record), now);
+}
+
+std::vector<Reported<activity::Backfill>> listed_backfills(const ActivityRecord& record) {
+  std::vector<ReportedBackfill> listed = record.backfills;
+  for (const ReportedBackfill& entry : record.tenant_backfills) {
+    const auto same = std::ranges::find_if(listed, [&](const auto& other) { return other.value.id == entry.value.id; });
+    if (same == listed.end()) {
+      listed.push_back(entry);
+    } else if (is_more_urgent(entry, *same)) {
+      *same = entry;
+    }
+  }
+  return listed;
 }
 
 }  // namespace syzygy::api

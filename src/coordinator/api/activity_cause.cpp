@@ -1,6 +1,7 @@
 #include "api/activity_cause.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <utility>
 
@@ -104,6 +105,27 @@ bool proves_use(const activity::Evidence& evidence) {
   return evidence.kind == activity::Evidence::Kind::kCalled || evidence.kind == activity::Evidence::Kind::kRunning;
 }
 
+// "2 failed: acme, birch."
+std::string failed_tenants_text(const activity::Tenants& tenants) {
+  const auto& names = tenants.failed_names;
+  std::string text = grouped_digits(tenants.failed) + " failed";
+  if (names.empty()) return text + ".";
+  text += ": " + join_text(names, ", ");
+  if (tenants.failed > names.size()) text += " and " + grouped_digits(tenants.failed - names.size()) + " more";
+  return text + ".";
+}
+
+// nullopt if the report does not determine the command. It never has --deployed, which only the pipeline can assert.
+std::optional<NextCommand> suggest_rerun(const std::string& target, const activity::Tenants& tenants) {
+  using Work = activity::Tenants::Work;
+  if (tenants.work != Work::kPreDeploy && tenants.work != Work::kPostDeploy) return std::nullopt;
+  const std::string stage = tenants.work == Work::kPreDeploy ? "--pre-deploy" : "--post-deploy";
+  const std::string does = std::string(tenants.failed > 0 ? "After the repair, rerun" : "Rerun") +
+                           " with the pipeline's release and settings";
+  if (tenants.django) return NextCommand{"python manage.py migrate " + stage, does};
+  return suggest({"migrate", stage, "--target", target}, does);
+}
+
 }  // namespace
 
 Cause backfill_cause(const std::string& target, const Reported<activity::Backfill>& entry, Instant now) {
@@ -142,6 +164,7 @@ Cause backfill_cause(const std::string& target, const Reported<activity::Backfil
       what = "was cancelled" + operator_text(backfill);
       break;
   }
+  if (!backfill.tenant.empty()) what = "in tenant " + backfill.tenant + " " + what;
   out.text = with_stop("Backfill " + (backfill.name.empty() ? backfill.id : backfill.name) + " " + what);
   if (backfill.state != activity::State::kDone) out.text += " " + progress_text(backfill);
   for (const activity::Throttle signal : backfill.unreadable) {
@@ -177,6 +200,59 @@ Cause hold_cause(const Reported<activity::Hold>& entry) {
   }
   out.text = escape_controls(out.text);
   return out;
+}
+
+Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>& entry) {
+  const activity::Tenants& tenants = entry.value;
+  Cause out;
+  out.since = entry.since;
+  out.text = grouped_digits(tenants.behind) + " of " + grouped_digits(tenants.total) +
+             (tenants.total == 1 ? " tenant" : " tenants") +
+             (tenants.behind == 1 || tenants.total == 1 ? " is behind" : " are behind");
+  if (tenants.behind == 0) {
+    out.text += ".";
+    return out;
+  }
+  out.attention = tenants.ended || tenants.failed > 0 ? Attention::kNeedsSomebody : Attention::kWorks;
+  if (tenants.work == activity::Tenants::Work::kRevert) {
+    out.text += tenants.step.empty() ? " in a revert." : " in the revert of " + tenants.step + ".";
+  } else {
+    out.text += tenants.step.empty() ? "." : " at " + tenants.step + ".";
+  }
+  if (tenants.failed > 0) out.text += " " + failed_tenants_text(tenants) + " The output of migrate has the reason.";
+  if (tenants.ended) {
+    if (tenants.failed < tenants.behind) out.text += " The run has stopped.";
+    if (auto rerun = suggest_rerun(target, tenants)) {
+      out.next.push_back(*std::move(rerun));
+    } else {
+      out.text += tenants.failed > 0 ? " After the repair, rerun the same command." : " Rerun the same command.";
+    }
+  }
+  out.text = escape_controls(out.text);
+  return out;
+}
+
+std::string other_tenants_text(const ActivityRecord& record, const activity::Backfill& listed) {
+  using activity::State;
+  constexpr std::size_t kNamesPerState = 3;  // the rest are not counted, because the record may not have them all
+  constexpr std::array<std::pair<State, const char*>, 4> kStates = {{{State::kFailed, "failed"},
+                                                                     {State::kRunning, "running"},
+                                                                     {State::kPaused, "paused"},
+                                                                     {State::kQueued, "queued"}}};
+  std::string clauses;
+  for (const auto& [state, word] : kStates) {
+    std::vector<std::string> names;
+    for (const auto& entry : record.tenant_backfills) {
+      const activity::Backfill& other = entry.value;
+      if (other.id == listed.id && other.tenant != listed.tenant && other.state == state) names.push_back(other.tenant);
+    }
+    if (names.empty()) continue;
+    const bool has_more = names.size() > kNamesPerState;
+    if (has_more) names.resize(kNamesPerState);
+    append_item(clauses, "; ", std::string(word) + " in " + join_text(names, ", ") + (has_more ? " and more" : ""));
+  }
+  if (clauses.empty()) return "";
+  return (listed.tenant.empty() ? " Tenants: " : " Other tenants: ") + escape_controls(clauses) + ".";
 }
 
 std::string evidence_text(const activity::Evidence& evidence) {
@@ -216,7 +292,7 @@ std::string evidence_text(const activity::Evidence& evidence) {
 std::vector<BackfillAlert> backfill_alerts(const std::string& target, const ActivityRecord& record, Duration delay,
                                            Instant listening_since) {
   std::vector<BackfillAlert> alerts;
-  for (const auto& entry : record.backfills) {
+  for (const auto& entry : listed_backfills(record)) {
     const activity::State state = entry.value.state;
     if (!entry.value.background || entry.value.finished() || state == activity::State::kPaused) continue;
     Instant from = state == activity::State::kFailed ? entry.since : entry.since + delay;

@@ -1,5 +1,5 @@
-// activity_cause.h - describes backfills and --unused-for holds (activity.h), and says what to do about them. Status,
-// the dashboard and notifications all show this text. Pure.
+// activity_cause.h - describes backfills, --unused-for holds and tenants (activity.h), and says what to do about them.
+// Status, the dashboard and notifications all show this text. Pure.
 #pragma once
 
 #include <string>
@@ -13,6 +13,10 @@ namespace syzygy::api {
 // Only `attention`, `text`, `next` and `since` are set. REQUIRES: the entry is from activity_at(record, now).
 Cause backfill_cause(const std::string& target, const Reported<activity::Backfill>& entry, Instant now);
 Cause hold_cause(const Reported<activity::Hold>& entry);
+Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>& entry);
+
+// What to append to the cause of a listed backfill: a space and its state in the other tenants, or nothing.
+std::string other_tenants_text(const ActivityRecord& record, const activity::Backfill& listed);
 
 // One sentence. It does not include the statement.
 std::string evidence_text(const activity::Evidence& evidence);

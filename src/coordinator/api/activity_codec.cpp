@@ -32,6 +32,10 @@ class ActivityWriter {
   void size(const List& list, std::size_t /*most*/) {
     out.number(list.size());
   }
+  template <class Value>
+  void presence(const std::optional<Value>& value) {
+    out.boolean(value.has_value());
+  }
 
   Writer out;
 };
@@ -67,6 +71,10 @@ class ActivityReader {
   void size(List& list, std::size_t most) {
     list.resize(in.count(most));
   }
+  template <class Value>
+  void presence(std::optional<Value>& value) {
+    if (in.boolean()) value.emplace();
+  }
 
   Reader in;
 
@@ -85,21 +93,43 @@ void each_field(Io& io, Values&... values) {
   (io(values), ...);
 }
 
-template <class Io, class Record>
-void activity_fields(Io& io, Record& record) {
+template <class Io, class Entries>
+void backfill_fields(Io& io, Entries& entries) {
   using activity::Throttle;
-  using Kind = activity::Evidence::Kind;
-  io.size(record.backfills, activity::kBackfillsMax);
-  for (auto& entry : record.backfills) {
-    auto& one = entry.value;
-    each_field(io, entry.party, entry.host, entry.at, entry.since, one.id, one.name, one.table, one.background,
-               one.percent, one.rows, one.rows_per_second, one.remaining, one.throttle_value, one.throttle_limit,
-               one.actor, one.reason);
-    io.enumeration(one.state, activity::State::kQueued, activity::State::kCancelled);
-    io.enumeration(one.throttle, Throttle::kNone, Throttle::kOther);
-    io.size(one.unreadable, static_cast<std::size_t>(Throttle::kOther));
-    for (auto& signal : one.unreadable) io.enumeration(signal, Throttle::kReplicaLag, Throttle::kOther);
+  io.size(entries, activity::kBackfillsMax);
+  for (auto& entry : entries) {
+    auto& backfill = entry.value;
+    each_field(io, entry.party, entry.host, entry.at, entry.since, backfill.id, backfill.name, backfill.table,
+               backfill.background, backfill.percent, backfill.rows, backfill.rows_per_second, backfill.remaining,
+               backfill.throttle_value, backfill.throttle_limit, backfill.actor, backfill.reason);
+    io.enumeration(backfill.state, activity::State::kQueued, activity::State::kCancelled);
+    io.enumeration(backfill.throttle, Throttle::kNone, Throttle::kOther);
+    io.size(backfill.unreadable, static_cast<std::size_t>(Throttle::kOther));
+    for (auto& signal : backfill.unreadable) io.enumeration(signal, Throttle::kReplicaLag, Throttle::kOther);
   }
+}
+
+template <class Io, class Record>
+void tenant_fields(Io& io, Record& record) {
+  using Work = activity::Tenants::Work;
+  backfill_fields(io, record.tenant_backfills);
+  for (auto& entry : record.tenant_backfills) io(entry.value.tenant);
+  io.presence(record.tenants);
+  if (!record.tenants) return;
+  auto& entry = *record.tenants;
+  auto& tenants = entry.value;
+  each_field(io, entry.party, entry.host, entry.at, entry.since, tenants.total, tenants.behind, tenants.failed,
+             tenants.step, tenants.django, tenants.ended);
+  io.enumeration(tenants.work, Work::kOther, Work::kRevert);
+  io.size(tenants.failed_names, activity::kFailedNamesMax);
+  for (auto& name : tenants.failed_names) io(name);
+}
+
+template <class Io, class Record>
+void activity_fields(Io& io, Record& record, ActivityPart part) {
+  using Kind = activity::Evidence::Kind;
+  if (part == ActivityPart::kTenants) return tenant_fields(io, record);
+  backfill_fields(io, record.backfills);
   io.size(record.holds, kHoldsMax);
   for (auto& entry : record.holds) {
     auto& one = entry.value;
@@ -115,18 +145,18 @@ void activity_fields(Io& io, Record& record) {
 
 }  // namespace
 
-std::string encode_activity(const ActivityRecord& record) {
+std::string encode_activity(const ActivityRecord& record, ActivityPart part) {
   ActivityWriter writer;
   writer.out.number(kActivityFormat);
-  activity_fields(writer, record);
+  activity_fields(writer, record, part);
   return std::move(writer.out).bytes();
 }
 
-std::optional<ActivityRecord> decode_activity(std::string_view bytes) {
+std::optional<ActivityRecord> decode_activity(std::string_view bytes, ActivityPart part) {
   ActivityReader reader(bytes);
   if (reader.in.number() != kActivityFormat) return std::nullopt;
   ActivityRecord record;
-  activity_fields(reader, record);
+  activity_fields(reader, record, part);
   if (!reader.in.ok() || !reader.in.at_end()) return std::nullopt;
   return record;
 }

@@ -1,4 +1,4 @@
-// activity.h - what a client reports about a backfill, or about a migration that --unused-for holds. Plain values.
+// activity.h - what a client reports about backfills, tenants, and migrations that --unused-for holds. Plain values.
 //
 // They are only displayed. proto/syzygy/v1/activity.proto documents the fields, and has the same enum numbers.
 #pragma once
@@ -16,6 +16,9 @@ namespace syzygy::activity {
 inline constexpr std::size_t kBackfillsMax = 50;  // of a report, and of a target
 inline constexpr std::size_t kEvidenceMax = 10;   // of a hold; the rest is only counted
 inline constexpr std::size_t kStatementBytesMax = 1'000;
+inline constexpr std::size_t kFailedNamesMax = 20;        // of tenants; the rest are only counted
+inline constexpr std::size_t kTenantBackfillsMax = 100;   // of a report
+inline constexpr std::size_t kListedTenantsMax = 20'000;  // of a report
 
 enum class State : std::uint8_t { kQueued = 1, kRunning, kPaused, kFailed, kDone, kCancelled };
 enum class Throttle : std::uint8_t { kNone, kReplicaLag, kWalRate, kQuery, kLock, kMigration, kOther };
@@ -36,6 +39,7 @@ struct Backfill {
   std::vector<Throttle> unreadable = {};
   std::string actor = {};
   std::string reason = {};  // the operator's or, for kFailed, the database's error
+  std::string tenant = {};  // set by the daemon, from TenantBackfills; empty: the target itself
 
   [[nodiscard]] bool finished() const { return state == State::kDone || state == State::kCancelled; }
 };
@@ -68,6 +72,24 @@ inline void limit_evidence(Hold& hold) {
   hold.evidence.resize(kEvidenceMax);
 }
 
+struct Tenants {
+  enum class Work : std::uint8_t { kOther, kPreDeploy, kPostDeploy, kRevert };
+  std::uint32_t total = 0;
+  std::uint32_t behind = 0;  // includes the failed
+  std::uint32_t failed = 0;
+  std::vector<std::string> failed_names = {};
+  std::string step = {};
+  Work work = Work::kOther;
+  bool django = false;
+  bool ended = false;
+};
+
+struct TenantBackfills {
+  std::string tenant = {};
+  std::vector<Backfill> backfills = {};
+  bool all_backfills = false;
+};
+
 // One call to the daemon.
 struct Report {
   std::string party = {};
@@ -76,6 +98,9 @@ struct Report {
   bool all_backfills = false;
   std::optional<Hold> hold = {};
   bool hold_released = false;
+  std::optional<Tenants> tenants = {};
+  std::vector<TenantBackfills> tenant_backfills = {};
+  std::vector<std::string> listed_tenants = {};
 };
 
 }  // namespace syzygy::activity

@@ -14,17 +14,21 @@ namespace syzygy::workflow {
 
 class ActivityOutbox {
  public:
-  // A new backfill is dropped while activity::kBackfillsMax others are waiting to be sent.
-  void put(activity::Backfill backfill);
-  // Supersedes the earlier values: the backfill of the last progress report may have ended since.
-  void put_all(std::vector<activity::Backfill> backfills);
+  // A new backfill is dropped while activity::kBackfillsMax others of its tenant are waiting to be sent.
+  void put(activity::Backfill backfill, const std::string& tenant = {});
+  // Supersedes the tenant's earlier values: the backfill of the last progress report may have ended since.
+  void put_all(std::vector<activity::Backfill> backfills, const std::string& tenant = {});
+  // Ignored above activity::kListedTenantsMax.
+  void put_listed(std::vector<std::string> tenants);
+  void put(activity::Tenants tenants);
   void put(activity::Hold hold);
   void release_hold();
-  // The process is about to exit: its running backfills lose their worker, and its hold ends.
+  // The process is about to exit: its running backfills lose their worker, and its hold and its run end.
   void close();
 
   // Increases with every change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
+  [[nodiscard]] bool has_tenants_behind() const { return tenants_ && tenants_->behind > 0; }
   // What to send now, in order. Empty if there is nothing to send or repeat.
   [[nodiscard]] std::vector<activity::Report> reports() const;
   // The reports of that revision were delivered. Only what is still in progress, or has changed since, is kept.
@@ -35,11 +39,18 @@ class ActivityOutbox {
     activity::Backfill value;
     std::uint64_t revision = 0;
   };
+  struct PendingBackfills {
+    std::optional<activity::TenantBackfills> read;  // from the database; sent first
+    std::uint64_t read_revision = 0;
+    std::map<std::string, PendingBackfill> own;  // by ID
+  };
 
   std::uint64_t revision_ = 0;
-  std::map<std::string, PendingBackfill> backfills_;
-  std::optional<activity::Report> all_;
-  std::uint64_t all_revision_ = 0;
+  std::map<std::string, PendingBackfills> backfills_;  // by tenant; "" is the target itself
+  std::vector<std::string> listed_;
+  std::uint64_t listed_revision_ = 0;
+  std::optional<activity::Tenants> tenants_;
+  std::uint64_t tenants_revision_ = 0;
   std::optional<activity::Hold> hold_;
   bool hold_released_ = false;
   std::uint64_t hold_revision_ = 0;

@@ -70,6 +70,22 @@ void write_activity(const activity::Hold& hold, v1::UsageHold& out) {
   out.set_ended(hold.ended);
 }
 
+void write_activity(const activity::TenantBackfills& list, v1::TenantBackfills& out) {
+  out.set_tenant(activity_text(list.tenant));
+  for (const activity::Backfill& backfill : list.backfills) write_activity(backfill, *out.add_backfills());
+  out.set_all_backfills(list.all_backfills);
+}
+
+void write_activity(const activity::Tenants& tenants, v1::Tenants& out) {
+  out.set_total(tenants.total);
+  out.set_behind(tenants.behind);
+  out.set_failed(tenants.failed);
+  for (const std::string& name : tenants.failed_names) out.add_failed_names(activity_text(name));
+  out.set_step(activity_text(tenants.step));
+  out.set_work(static_cast<v1::Tenants::Work>(tenants.work));
+  out.set_ended(tenants.ended);
+}
+
 }  // namespace
 
 class ActivityReporter::Sender {
@@ -111,12 +127,15 @@ class ActivityReporter::Sender {
       const bool last = closing_;
       const std::uint64_t revision = outbox_.revision();
       const std::vector<activity::Report> reports = outbox_.reports();
+      const bool were_behind = outbox_.has_tenants_behind();
       lock.unlock();
       const bool sent = std::ranges::all_of(reports, [&](const auto& report) { return send(**client, report); });
       lock.lock();
       if (sent) outbox_.delivered(revision);
       if (last) break;
-      changed_.wait_for(lock, kActivityIntervalMin, [&] { return closing_; });
+      // Otherwise a process that is killed during the interval would leave "none is behind".
+      const auto is_urgent = [&] { return sent && !were_behind && outbox_.has_tenants_behind(); };
+      changed_.wait_for(lock, kActivityIntervalMin, [&] { return closing_ || is_urgent(); });
       changed_.wait_for(lock, kActivityRepeat - kActivityIntervalMin,
                         [&] { return closing_ || (sent && outbox_.revision() != revision); });
     }
@@ -130,6 +149,9 @@ class ActivityReporter::Sender {
     request.set_all_backfills(report.all_backfills);
     if (report.hold) write_activity(*report.hold, *request.mutable_hold());
     request.set_hold_released(report.hold_released);
+    if (report.tenants) write_activity(*report.tenants, *request.mutable_tenants());
+    for (const auto& list : report.tenant_backfills) write_activity(list, *request.add_tenant_backfills());
+    for (const std::string& name : report.listed_tenants) request.add_listed_tenants(activity_text(name));
     return client.report_activity(request, Bound{BootClock::now() + kActivityCallMax, &stop_}).has_value();
   }
 
@@ -151,12 +173,20 @@ ActivityReporter::ActivityReporter(const Config& config) {
 
 ActivityReporter::~ActivityReporter() = default;
 
-void ActivityReporter::backfill(activity::Backfill backfill) {
-  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put(std::move(backfill)); });
+void ActivityReporter::backfill(activity::Backfill backfill, const std::string& tenant) {
+  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put(std::move(backfill), tenant); });
 }
 
-void ActivityReporter::all_backfills(std::vector<activity::Backfill> backfills) {
-  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put_all(std::move(backfills)); });
+void ActivityReporter::all_backfills(std::vector<activity::Backfill> backfills, const std::string& tenant) {
+  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put_all(std::move(backfills), tenant); });
+}
+
+void ActivityReporter::listed_tenants(std::vector<std::string> names) {
+  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put_listed(std::move(names)); });
+}
+
+void ActivityReporter::tenants(activity::Tenants tenants) {
+  if (sender_) sender_->change([&](ActivityOutbox& outbox) { outbox.put(std::move(tenants)); });
 }
 
 void ActivityReporter::hold(activity::Hold hold) {

@@ -1,4 +1,4 @@
-"""The dashboard shows backfills and --unused-for holds as they change, and lists their targets by urgency."""
+"""The dashboard shows tenants, backfills and --unused-for holds as they change, and lists their targets by urgency."""
 
 import unittest
 from typing import Any
@@ -35,6 +35,24 @@ class Activity(DashboardCase):
             show.wait_text('[data-backfill="0042"]', text)
             self.assertTrue(show.all(f'[data-attention="{group}"] [data-target="orders"]'), state)
             self.assertEqual(show.run("return document.querySelector('[data-backfill] progress').value;"), 100 if state == "DONE" else 37.5)
+            self.assertEqual(show.all("img"), [])
+
+    def test_tenants_that_are_behind_outrank_a_successful_round(self) -> None:
+        show = self.browser
+        run = self.api.apply("shop", self.api.join("shop", "eu-west", ["0005"], {"parties": 1}))
+        run.confirm()
+        run.report("RESULT_SUCCEEDED")
+        show.open(f"{self.daemon.url}/#/t/shop")
+        common = {"total": 40, "behind": 12, "step": "0005_title", "work": "WORK_POST_DEPLOY"}
+        for more, text, group in (
+            ({}, "12 of 40 tenants are behind at 0005_title.", "WORKS"),
+            ({"ended": True}, "syzygy migrate --post-deploy --target shop", "NEEDS_SOMEBODY"),
+            ({"ended": True, "behind": 2, "failed": 2, "failedNames": ["acme", HOSTILE]}, f"2 failed: acme, {HOSTILE}.", "NEEDS_SOMEBODY"),
+            ({"behind": 0}, "0 of 40 tenants are behind.", "QUIET"),
+        ):
+            self.report("shop", tenants={**common, **more})
+            show.wait_text('[data-key="tenants"]', text)
+            self.assertTrue(show.all(f'[data-attention="{group}"] [data-target="shop"]'), text)
             self.assertEqual(show.all("img"), [])
 
     def test_a_hold_names_its_statements_even_before_the_first_round(self) -> None:

@@ -29,7 +29,7 @@ class BackfillMetrics final : public prometheus::Collectable {
     auto remaining = family("syzygy_backfill_remaining_seconds", "Estimated working time that is left.");
     auto throttled = family("syzygy_backfill_throttled", "1 for the signal that makes the worker wait.");
     for (const api::ActivityPage::Target& target : page_.targets) {
-      for (const auto& entry : target.record.backfills) {
+      for (const auto& entry : api::listed_backfills(target.record)) {
         const activity::Backfill& backfill = entry.value;
         const auto add = [&](prometheus::MetricFamily& to, double value) -> auto& {
           prometheus::ClientMetric& metric = to.metric.emplace_back();

@@ -1,6 +1,8 @@
 #include "transport/wire/activity.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "api/activity_cause.h"
 #include "transport/wire/request.h"
@@ -36,6 +38,33 @@ Result<activity::Backfill> backfill_from(const v1::Backfill& message) {
   for (const int signal : message.unreadable()) backfill.unreadable.push_back(throttle_from(signal));
   if (message.has_remaining()) backfill.remaining = SYZYGY_TRY(to_duration(message.remaining(), "backfills.remaining"));
   return backfill;
+}
+
+Result<std::vector<activity::Backfill>> backfills_from(
+    const google::protobuf::RepeatedPtrField<v1::Backfill>& messages) {
+  std::vector<activity::Backfill> backfills;
+  for (const v1::Backfill& message : messages) {
+    if (backfills.size() > activity::kBackfillsMax) break;  // enough for the service to refuse it
+    auto backfill = SYZYGY_TRY(backfill_from(message));
+    backfills.push_back(std::move(backfill));
+  }
+  return backfills;
+}
+
+std::vector<std::string> first_names(const google::protobuf::RepeatedPtrField<std::string>& names, std::size_t most) {
+  return {names.begin(), names.begin() + std::min(names.size(), static_cast<int>(most))};
+}
+
+activity::Tenants tenants_from(const v1::Tenants& message) {
+  using Work = activity::Tenants::Work;
+  return {.total = message.total(),
+          .behind = message.behind(),
+          .failed = message.failed(),
+          .failed_names = first_names(message.failed_names(), activity::kFailedNamesMax),
+          .step = message.step(),
+          .work = v1::Tenants::Work_IsValid(message.work()) ? static_cast<Work>(message.work()) : Work::kOther,
+          .django = message.django(),
+          .ended = message.ended()};
 }
 
 Result<activity::Hold> hold_from(const v1::UsageHold& message) {
@@ -82,6 +111,18 @@ void write_backfill(const activity::Backfill& backfill, v1::Backfill* out) {
   for (const auto signal : backfill.unreadable) out->add_unreadable(static_cast<v1::Backfill::Throttle>(signal));
   out->set_actor(backfill.actor);
   out->set_reason(backfill.reason);
+  out->set_tenant(backfill.tenant);
+}
+
+void write_tenants(const activity::Tenants& tenants, v1::Tenants* out) {
+  out->set_total(tenants.total);
+  out->set_behind(tenants.behind);
+  out->set_failed(tenants.failed);
+  for (const std::string& name : tenants.failed_names) out->add_failed_names(name);
+  out->set_step(tenants.step);
+  out->set_work(static_cast<v1::Tenants::Work>(tenants.work));
+  out->set_django(tenants.django);
+  out->set_ended(tenants.ended);
 }
 
 void write_hold(const activity::Hold& hold, v1::UsageHold* out) {
@@ -110,11 +151,14 @@ Result<activity::Report> to_report(const v1::ReportActivityRequest& request) {
                           .host = request.host(),
                           .all_backfills = request.all_backfills(),
                           .hold_released = request.hold_released()};
-  for (const v1::Backfill& message : request.backfills()) {
-    if (report.backfills.size() > activity::kBackfillsMax) break;  // enough for the service to refuse it
-    auto backfill = SYZYGY_TRY(backfill_from(message));
-    report.backfills.push_back(std::move(backfill));
+  report.backfills = SYZYGY_TRY(backfills_from(request.backfills()));
+  for (const v1::TenantBackfills& list : request.tenant_backfills()) {
+    if (report.tenant_backfills.size() > activity::kTenantBackfillsMax) break;  // enough for the service to refuse it
+    auto backfills = SYZYGY_TRY(backfills_from(list.backfills()));
+    report.tenant_backfills.push_back({list.tenant(), std::move(backfills), list.all_backfills()});
   }
+  report.listed_tenants = first_names(request.listed_tenants(), activity::kListedTenantsMax + 1);
+  if (request.has_tenants()) report.tenants = tenants_from(request.tenants());
   if (request.has_hold()) report.hold = SYZYGY_TRY(hold_from(request.hold()));
   return report;
 }
@@ -124,10 +168,17 @@ v1::ListActivityResponse to_activity_response(const api::ActivityPage& page) {
   for (const auto& [name, record] : page.targets) {
     v1::TargetActivity* target = response.add_targets();
     target->set_target(name);
-    for (const auto& entry : record.backfills) {
+    for (const auto& entry : api::listed_backfills(record)) {
       v1::Backfill* out = target->add_backfills();
       write_backfill(entry.value, out);
-      write_activity_status(entry, api::backfill_cause(name, entry, page.now), out->mutable_status());
+      api::Cause cause = api::backfill_cause(name, entry, page.now);
+      cause.text += api::other_tenants_text(record, entry.value);
+      write_activity_status(entry, cause, out->mutable_status());
+    }
+    if (const auto& entry = record.tenants) {
+      v1::Tenants* out = target->mutable_tenants();
+      write_tenants(entry->value, out);
+      write_activity_status(*entry, api::tenants_cause(name, *entry), out->mutable_status());
     }
     for (const auto& entry : record.holds) {
       v1::UsageHold* out = target->add_holds();

@@ -1,14 +1,21 @@
-// ---- activity: a target's backfills, and the migrations that --unused-for holds (proto: Activity) ----
+// ---- activity: a target's tenants and backfills, and the migrations that --unused-for holds (proto: Activity) ----
 
 const BACKFILL_STATES = {QUEUED: 'No worker', RUNNING: 'Backfilling', PAUSED: 'Paused', FAILED: 'Failed', DONE: 'Complete', CANCELLED: 'Cancelled'};
 
 const urgency = (of) => Object.keys(ATTENTION).indexOf(attentionOf(of));
 
-// A target's holds and backfills, the most urgent first.
+function tenantsState({behind, failed, ended}) {
+  if (!behind) return 'None behind';
+  if (failed) return failed === 1 ? 'Tenant failed' : 'Tenants failed';
+  return ended ? 'Tenants behind' : 'Migrating tenants';
+}
+
+// A target's tenants, holds and backfills, the most urgent first.
 function activityOf(name) {
-  const {holds = [], backfills = []} = known.activity.get(name) || {};
+  const {tenants, holds = [], backfills = []} = known.activity.get(name) || {};
   const entry = (status, text, more) => ({cause: status.cause, label: {text, tone: CAUSE_TONES[attentionOf(status)]}, status, ...more});
   return [
+    ...(tenants ? [entry(tenants.status, tenantsState(tenants), {tenants})] : []),
     ...holds.map((hold) => entry(hold.status, 'In use', {hold})),
     ...backfills.map((backfill) => entry(backfill.status, backfill.throttle ? 'Throttled' : BACKFILL_STATES[short(backfill.state, 'STATE_')], {backfill})),
   ].sort((a, b) => urgency(a) - urgency(b));
@@ -30,13 +37,26 @@ function holdDetails(hold) {
     hold.evidenceOmitted ? h('li', {class: 'quiet'}, `and ${hold.evidenceOmitted} more`) : null);
 }
 
-function activitySection({cause, label, status, hold, backfill}) {
+// What differs between the kinds of entry.
+function activityParts({status, tenants, hold, backfill}) {
+  if (tenants) {
+    const {total, behind} = tenants;
+    return {title: 'Tenants', data: {'data-key': 'tenants'},
+      details: behind ? h('progress', {max: total, value: total - behind, 'aria-label': 'Tenants that are not behind'}) : null};
+  }
+  if (hold) return {title: 'Usage check', data: {'data-key': `hold-${status.party || ''}`, 'data-hold': hold.id}, details: holdDetails(hold)};
+  return {title: `Backfill${backfill.table ? ` of ${backfill.table}` : ''}`, data: {'data-key': `backfill-${backfill.id}`, 'data-backfill': backfill.id},
+    details: h('progress', {max: 100, value: backfill.percent || 0, 'aria-label': `Progress of backfill ${stepName(backfill)}`})};
+}
+
+function activitySection(entry) {
+  const {cause, label, status} = entry;
+  const {title, data, details} = activityParts(entry);
   const from = [status.party, status.host].filter(Boolean).join(' · ');
-  const key = hold ? `hold-${status.party || ''}` : `backfill-${backfill.id}`;
-  return h('section', {class: 'cause activity', 'data-tone': label.tone, 'data-key': key, 'data-hold': hold && hold.id, 'data-backfill': backfill && backfill.id},
-    h('div', {class: 'title'}, h('h2', null, hold ? 'Usage check' : `Backfill${backfill.table ? ` of ${backfill.table}` : ''}`), pill(label.text, label.tone)),
+  return h('section', {class: 'cause activity', 'data-tone': label.tone, ...data},
+    h('div', {class: 'title'}, h('h2', null, title), pill(label.text, label.tone)),
     h('p', {class: 'sentence'}, cause.text),
-    hold ? holdDetails(hold) : h('progress', {max: 100, value: backfill.percent || 0, 'aria-label': `Progress of backfill ${stepName(backfill)}`}),
+    details,
     h('ul', {class: 'clocks'},
       h('li', null, 'Since ', clock(cause.since)),
       h('li', null, `Last report ${ago(status.reportedAt)}`, from ? h('span', {class: 'quiet'}, `, from ${from}`) : null)),

@@ -2,7 +2,7 @@
 
 const PAGE = 200;         // events that are asked for at once
 const PAGES_BACK = 10;    // at most, to find the round that a link names
-const ACTIVITY_MS = 2000;  // between requests for backfills and holds, which have no stream
+const ACTIVITY_MS = 2000;  // between requests for tenants, backfills and holds, which have no stream
 const CLOCKS_MS = 5000;   // a renewed lease alone is no news, so the stream does not tell it
 const OVERDUE_MS = 60000;  // nor that a wait has lasted too long
 const INSTANCE_PAGES = 5;  // of 1,000, in which to look for those that block
@@ -10,7 +10,7 @@ const INSTANCE_PAGES = 5;  // of 1,000, in which to look for those that block
 const known = {
   targets: new Map(),  // name -> summary, as it is listed (withActivity)
   summaries: new Map(),  // name -> summary, as the daemon sent it
-  activity: new Map(),   // name -> backfills and holds
+  activity: new Map(),   // name -> tenants, backfills and holds
   listed: false,       // all of them have been told once
   archived: false,     // the list includes archived targets
   barriers: [],

@@ -69,6 +69,8 @@ function targetNodes(target) {
   const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
   const activity = activityOf(target.name);
   const urgent = label ? activity.splice(0, 1) : [];  // more so than the release
+  const behindAt = activity.findIndex(({tenants}) => tenants && tenants.behind);
+  if (behindAt >= 0) urgent.push(...activity.splice(behindAt, 1));  // the rest of the page describes only the lead
   const ended = ({cause}) => attentionOf({cause}) === 'QUIET';
   nodes.push(...urgent.map(activitySection), causeSection(target), releaseSection(target), plansSection(target), regionsSection(target),
     ...activity.filter((entry) => !ended(entry)).map(activitySection));

@@ -79,7 +79,7 @@ function state(value) {
 function badge(of) {
   const s = state(of.state);
   if (of.archived) return {...s, text: 'Archived', tone: 'neutral'};
-  if (of.label) return {...s, ...of.label};  // of a backfill or a hold (activity.js)
+  if (of.label) return {...s, ...of.label};  // of tenants, a backfill or a hold (activity.js)
   const {label} = of.cause || {};
   const attention = short((of.cause || {}).attention, 'ATTENTION_');
   if (label) return {...s, text: label, tone: CAUSE_TONES[attention]};
