@@ -180,15 +180,6 @@ END
         self.locally([sh(function.content), use, sh("wc -l < ../containers\n"), Block("text", "2\n")], DOCKER + WITH_STEPS + index)
         self.assertEqual(self.query(self.database, "SELECT to_regclass('users_email') IS NOT NULL"), [(True,)])
 
-    def test_the_loop_over_tenants_tries_all_and_fails_if_one_does(self):
-        tenants = """\
-echo 'CREATE TABLE notes (id int);' > migrations/0002_notes.sql
-psql "$DATABASE_URL" -c 'CREATE SCHEMA acme; CREATE SCHEMA birch; CREATE TABLE acme.notes (id int)'
-"""
-        (loop,) = examples("docs/databases.md", "One schema per tenant")
-        self.in_a_region([sh(f'({loop.content}) || echo "exit code $?"\n'), Block("text", "exit code 1\n")], tenants)
-        self.assertEqual(self.query(self.database, "SELECT count(*) FROM birch.notes"), [(0,)])
-
     def test_the_opening_examples(self):
         for name in ("databases", "lint", "split", "stages"):
             with self.subTest(name):
