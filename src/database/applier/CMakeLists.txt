@@ -12,5 +12,6 @@ syzygy_library(syzygy_applier
   steps/statement_sender.cpp steps/tool_step.cpp steps/transactional.cpp steps/unit_runner.cpp steps/validation.cpp steps/validator.cpp
   backfill/rematch.cpp
   changes/change_keeper.cpp changes/keeping_triggers.cpp changes/step_writes.cpp
-  counting/step_counter.cpp)
-target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite)
+  counting/step_counter.cpp
+  confinement.cpp)
+target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite syzygy_migration_tenants)

@@ -7,6 +7,7 @@
 #include "applier/backfill/worker.h"
 #include "applier/catalog.h"
 #include "applier/changes/keeping_triggers.h"
+#include "applier/confinement.h"
 #include "applier/counting/step_counter.h"
 #include "applier/diagnosis.h"
 #include "applier/fence/break_glass.h"
@@ -23,6 +24,16 @@
 
 namespace syzygy::applier {
 namespace {
+
+ApplyResult unconfined(const migration::PlannedStep& step, const Error& error) {
+  if (error.reason != migration::kSharedObject) return Lost{error};
+  StepFailed failed;
+  failed.file = step.file;
+  failed.cause = migration::diagnostic_of(error).problem;
+  failed.coded = CodedMessage{"STATEMENT_FAILED", {{"error", failed.cause}, {"sql_state", ""}}};
+  failed.message = error.message;
+  return failed;
+}
 
 // Owns the parts, and passes each call to the one that is responsible.
 class GuardedTarget final : public Target {
@@ -127,6 +138,7 @@ class GuardedTarget final : public Target {
     return backfill_controller_.control_backfill(id, decision);
   }
 
+  Confinement* confinement() override { return session_.db().confining() != nullptr ? &confinement_ : nullptr; }
   StepCounter* counter() override { return counter_ ? &*counter_ : nullptr; }
   bool is_rehearsal_copy() override { return session_.db().is_rehearsal_copy(); }
 
@@ -156,15 +168,18 @@ class GuardedTarget final : public Target {
                          const OnProgress& progress, std::stop_token stop) override {
     reporter_.begin_step();
     // A new session would not hold the lock of a break-glass run; its first transaction reports the loss.
-    if (!tool_history_.is_cached() && (session_.db().connected() || !session_.in_break_glass())) {
+    const bool may_query = session_.db().connected() || !session_.in_break_glass();
+    if (!tool_history_.is_cached() && may_query) {
       if (const auto read = reader_.snapshot(run.round); !read) return Lost{read.error()};
     }
     if (tool_history_.is_cached() && tool_history_.was_run_by_tool(run, step.step)) {
       tool_history_.invalidate();
       return Changed{"the migration tool has applied step " + step.step.id.value + " itself"};
     }
+    const auto confined = may_query ? confinement_.prepare(step) : std::nullopt;
+    if (!confined) return unconfined(step, confined.error());
     if (counter_) counter_->begin(step, run.empty_database);
-    StepRunner runner(services_, {run, step, options, progress, stop});
+    StepRunner runner(services_, {run, *confined ? **confined : step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();
     leave_tool_history_uncounted();
     if (std::holds_alternative<Applied>(result)) {
@@ -206,7 +221,8 @@ class GuardedTarget final : public Target {
   HistoryReader reader_{session_, tool_history_};
   HistoryWriter writer_{session_, tool_history_};
   StepReporter reporter_{session_};
-  const StepServices services_{session_, reader_, writer_, tool_history_, reporter_};
+  Confinement confinement_{session_};
+  const StepServices services_{session_, reader_, writer_, tool_history_, reporter_, confinement_};
   TargetSetup setup_{session_};
   Claimer claimer_{session_, reader_};
   BreakGlassRun break_glass_{session_, reader_};

@@ -3,6 +3,20 @@
 #include <chrono>
 
 namespace syzygy::applier {
+namespace {
+
+// Every snapshot looks up its application's rows. The index is no part of the layout, because only the owner of the
+// table can create it.
+void try_to_index_audit(db::Driver& db) {
+  if (db.has_table(db.table("audit_by_application")).value_or(true)) return;
+  const bool created = db.begin_write() && db.lock_for_prepare().value_or(false) &&
+                       db.write({"create index if not exists audit_by_application on " + db.table("audit") +
+                                 " (application, what, seq)"}) &&
+                       db.commit();
+  if (!created) db.rollback();
+}
+
+}  // namespace
 
 Result<db::Identity> TargetSetup::identity() {
   auto fence = session_.with_retries<std::optional<history::Ledger::Fence>>(
@@ -34,6 +48,7 @@ Result<void> TargetSetup::prepare() {
   for (;;) {
     auto here = SYZYGY_TRY(session_.read_identity());
     auto ready = SYZYGY_TRY(session_.with_retries<bool>("prepare the fence", [&] { return try_prepare(here); }));
+    if (ready && options_.is_tenant_schema) try_to_index_audit(db_);
     if (ready) return {};
     if (deadline.over()) {
       return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",

@@ -255,6 +255,7 @@ class StepTarget {
                               const OnProgress& progress, std::stop_token stop) = 0;
 };
 
+class Confinement;  // confinement.h
 class StepCounter;  // counting/step_counter.h
 
 class Target : public StepTarget {
@@ -380,6 +381,8 @@ class Target : public StepTarget {
   virtual Result<BackfillEnd> work_on_backfill(const BackfillWork& work, const OnProgress& progress,
                                                std::stop_token stop) = 0;
 
+  // Keeps the steps within a tenant's schema. Null if the database has no schemas.
+  virtual Confinement* confinement() { return nullptr; }
   // What the steps have done to the rows. Null if the database does not count them.
   virtual StepCounter* counter() { return nullptr; }
   // Whether the database is marked as a copy for `migrate --rehearse`. Costs no round trip.

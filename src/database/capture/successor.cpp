@@ -34,7 +34,8 @@ bool is_binding(std::string_view line) {
 
 // The markers that only an author writes.
 bool is_about_file(std::string_view line) {
-  constexpr std::array kMarkers{"stage ", "ignore-file ", "backfill", "depends ", "no-copy", "allow-filtered-rows"};
+  constexpr std::array kMarkers{"stage ",  "ignore-file ",        "backfill",    "depends ",
+                                "no-copy", "allow-filtered-rows", "allow-shared"};
   return std::ranges::any_of(kMarkers, [&](const char* marker) {
     return migration::trimmed(line).starts_with(std::string("-- syzygy:") + marker);
   });

@@ -19,7 +19,8 @@ syzygy_library(syzygy_db_postgres
   postgres/transactions.cpp postgres/visibility.cpp postgres/watch.cpp postgres/dependency_graph.cpp postgres/create_database.cpp postgres/dependents.cpp
   postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp postgres/partition_indexes.cpp
   postgres/change_log.cpp
-  postgres/counting.cpp postgres/lock_log.cpp postgres/reading.cpp)
+  postgres/counting.cpp postgres/lock_log.cpp postgres/reading.cpp
+  postgres/confining.cpp postgres/session_reuse.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)

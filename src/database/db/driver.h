@@ -109,6 +109,7 @@ enum class ErrorClass : std::uint8_t {
 };
 
 class Backfilling;   // backfilling.h
+class Confining;     // confining.h
 class Counting;      // counting.h
 class Keeping;       // keeping.h
 class SplitSupport;  // split_support.h
@@ -125,6 +126,7 @@ class Driver : public Connection, public SqlSyntax, public Catalog, public StepL
   virtual SplitSupport* split_support() { return nullptr; }
   virtual Keeping* keeping() { return nullptr; }
   virtual Counting* counting() { return nullptr; }
+  virtual Confining* confining() { return nullptr; }
 
   // Whether the database had the schema syzygy_rehearsal when this session began.
   [[nodiscard]] virtual bool is_rehearsal_copy() const { return false; }

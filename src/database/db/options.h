@@ -92,6 +92,8 @@ struct TargetOptions {
   // Returns the tool's exit code. An error means that it was not asked to migrate.
   std::function<Result<int>(const ToolRun&)> run_tool = {};
   bool reads_only = false;  // errors then advise no privilege to write
+  // It may be one of thousands in its database, so the other schemas and their histories are not searched.
+  bool is_tenant_schema = false;
 };
 
 }  // namespace syzygy::db

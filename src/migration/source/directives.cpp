@@ -13,9 +13,9 @@ namespace {
 
 constexpr std::size_t kWordsBytesMax = 160;
 constexpr std::string_view kOurName = "syzygy";
-constexpr std::array<std::string_view, 9> kKeys = {"stage",  "no-transaction", "depends", "backfill",
-                                                   "down",   "ignore-file",    "ignore",  "allow-filtered-rows",
-                                                   "no-copy"};
+constexpr std::array<std::string_view, 10> kKeys = {"stage",   "no-transaction", "depends", "backfill",
+                                                    "down",    "ignore-file",    "ignore",  "allow-filtered-rows",
+                                                    "no-copy", "allow-shared"};
 
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 bool is_in_name(char c) { return is_letter(c) || c == '_' || (c >= '0' && c <= '9'); }
@@ -150,7 +150,7 @@ std::optional<AlmostOurs> almost_ours(std::string_view words) {
     const std::string stage = letters_of(value);
     found.meant += stage.starts_with("pre") ? " pre_deploy" : stage.starts_with("post") ? " post_deploy" : "";
   } else if (key.key != "down" && key.key != "no-transaction" && key.key != "allow-filtered-rows" &&
-             key.key != "no-copy" && !value.empty()) {
+             key.key != "no-copy" && key.key != "allow-shared" && !value.empty()) {
     found.meant += " " + std::string(value);
   }
   return found;

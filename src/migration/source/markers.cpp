@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "migration/source/directives.h"
 #include "migration/source/formats.h"
+#include "migration/source/shared_marker.h"
 #include "migration/sql/lexer.h"
 
 namespace syzygy::migration {
@@ -30,7 +31,8 @@ constexpr std::string_view kNoCopy = "no-copy";
 
 constexpr std::string_view kKnown =
     "the markers are: -- syzygy:stage pre_deploy|post_deploy, -- syzygy:no-transaction, -- syzygy:depends ID ...|none, "
-    "-- syzygy:backfill [background], -- syzygy:allow-filtered-rows, -- syzygy:no-copy, -- syzygy:down, -- "
+    "-- syzygy:backfill [background], -- syzygy:allow-filtered-rows, -- syzygy:allow-shared, -- syzygy:no-copy, -- "
+    "syzygy:down, -- "
     "syzygy:ignore RULE because "
     "REASON, -- syzygy:ignore-file RULE "
     "because REASON";
@@ -215,7 +217,7 @@ class MarkerReader {
       script_->no_transaction = true;
       return {};
     }
-    if (key == kAllowFilteredRows || key == kNoCopy) {  // read by has_marker()
+    if (key == kAllowFilteredRows || key == kAllowSharedMarker || key == kNoCopy) {  // read by has_marker()
       if (!value.empty()) return bad("-- syzygy:" + std::string(key) + " takes no value; remove the text after it");
       return {};
     }
@@ -324,6 +326,7 @@ Result<Marked> read_markers(Dialect dialect, std::string_view text, std::string_
 }
 
 bool allows_filtered_rows(const Script& script) { return has_marker(script, kAllowFilteredRows); }
+bool allows_shared(const Script& script) { return has_marker(script, kAllowSharedMarker); }
 bool forbids_copies(const Script& script) { return has_marker(script, kNoCopy); }
 
 Marked or_cannot_run(Result<Marked> read, std::string_view path) {

@@ -10,7 +10,8 @@ syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
   conflict_target.cpp edits.cpp positional_use.cpp row_copies.cpp split_output.cpp own_conditions.cpp update_text.cpp
   analysis_cache.cpp row_expression.cpp row_lookup.cpp typed_literals.cpp trigger_text.cpp row_writes.cpp generated/moved_columns.cpp
   batch_key.cpp white_space.cpp existence_tests.cpp table_copy.cpp generated/guarded_fills.cpp generated/child_fill.cpp dynamic_sql.cpp
-  rematch_query.cpp)
+  rematch_query.cpp
+  name_uses.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite3::SQLite3)
 
 syzygy_library(syzygy_migration_graph graph/code.cpp graph/graph.cpp)

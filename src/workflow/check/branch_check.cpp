@@ -31,6 +31,7 @@
 #include "workflow/check/rails_checks.h"
 #include "workflow/check/repeatable_checks.h"
 #include "workflow/check/stale_steps.h"
+#include "workflow/check/tenant_checks.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
 #include "workflow/pending/steps_checks.h"
@@ -338,6 +339,8 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
       SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
   std::ranges::copy(stale, std::back_inserter(report.problems));
   if (!stale.empty()) return report;  // objections to such steps would only mislead
+  const auto crossings = check_tenant_boundary(context, *migrations, pending_of(config, *migrations, files));
+  std::ranges::copy(crossings, std::back_inserter(report.problems));
   const auto format = migration::choose_format(listing, config.format);
   if (format && *format == &migration::kFlyway) {
     const auto java = SYZYGY_TRY(or_exit(kExitUsage, check_java_migrations(config, report.base)));

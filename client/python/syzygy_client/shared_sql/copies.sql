@@ -13,11 +13,22 @@ select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) f
   'xmloption', 'content', 'array_nulls', 'on', 'quote_all_identifiers', 'off', 'client_min_messages', 'warning', 'jit', 'off',
   'max_parallel_workers_per_gather', '0')) settings (name, value)
 
+--- copy comments
+-- A subquery. pg_depend has an index by schema, and pg_class has none. OFFSET keeps a cast away from other comments.
+(select c.oid, c.relname, c.relowner, substr(d.description, length('syzygy:copy 1 ') + 1) as comment
+ from pg_class c, lateral (select description from pg_description where objoid = c.oid and classoid = c.tableoid and objsubid = 0 offset 0) d
+ where c.oid = any (array(select objid from pg_depend
+     where refclassid = 'pg_namespace'::regclass and refobjid = to_regnamespace('syzygy_dropped') and classid = 'pg_class'::regclass))
+   and c.relkind = 'r' and starts_with(d.description, 'syzygy:copy 1 ') offset 0)
+
 --- copies
--- A subquery: the copies of this format, with the descriptions that "take copy" has written. OFFSET keeps the cast away from other comments.
-(select c.oid, c.relname, c.relowner, substr(d.description, length('syzygy:copy 1 ') + 1)::jsonb as description
- from pg_class c join pg_description d on d.objoid = c.oid and d.classoid = c.tableoid and d.objsubid = 0
- where c.relnamespace = to_regnamespace('syzygy_dropped') and c.relkind = 'r' and starts_with(d.description, 'syzygy:copy 1 ') offset 0)
+-- A subquery: the copies of this format, with the descriptions that "take copy" has written.
+(select oid, relname, relowner, comment::jsonb as description from {copy comments} comments offset 0)
+
+--- likely own copies
+-- The same, without parsing the descriptions of a thousand other tenants than the application in syzygy.request.
+(select oid, relname, relowner, comment::jsonb as description from {copy comments} comments
+ where strpos(comment, (select (current_setting('syzygy.request')::jsonb -> 'application')::text)) > 0 offset 0)
 
 --- original is intact
 -- A condition on a row `kept` of {copies}: no step has touched what it was copied from. A dump changes the OIDs, and so makes it false.
@@ -33,7 +44,7 @@ select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) f
 declare
   unused regclass;
 begin
-  for unused in select oid from {copies} kept
+  for unused in select oid from {likely own copies} kept
     where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
       and not description ? 'restore' and {original is intact}
   loop
@@ -62,11 +73,11 @@ end
 
 --- expired copies
 -- A subquery for the application in syzygy.request. It is empty while one of its copies is being restored.
-(select oid from {copies} kept
+(select oid from {likely own copies} kept
  where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
    and to_timestamp(coalesce(case when description ? 'restored' then description -> 'awaited' ->> 'expires_at' end,
      description ->> 'expires_at')::float8) <= now()
-   and not exists (select from {copies} other where other.description -> 'application' = kept.description -> 'application'
+   and not exists (select from {likely own copies} other where other.description -> 'application' = kept.description -> 'application'
      and other.description ? 'restore'))
 
 --- remove expired copies

@@ -17,6 +17,9 @@ coalesce(pg_catalog.pg_partition_root(c.oid)::pg_catalog.oid, c.oid)
 --- server clock
 (pg_catalog.date_part('epoch', pg_catalog.clock_timestamp()) * 1000000)::bigint
 
+--- has many tables
+pg_catalog.pg_relation_size('pg_catalog.pg_class') > 400000
+
 --- row counters
 -- "tables" has [OID, qualified name of the counted table, inserted, updated, deleted]; the counters of any other table are 0. They mean
 -- nothing unless "tracked". "xid" is for "may have rolled back". "large": reading every table costs more than "note written tables".
@@ -24,7 +27,7 @@ coalesce(pg_catalog.pg_partition_root(c.oid)::pg_catalog.oid, c.oid)
 select pg_catalog.json_build_object(
   'tracked', pg_catalog.current_setting('track_counts')::boolean,
   'xid', pg_catalog.pg_snapshot_xmax(pg_catalog.pg_current_snapshot())::text,
-  'large', pg_catalog.pg_relation_size('pg_catalog.pg_class') > 400000,
+  'large', {has many tables},
   'tables', coalesce(pg_catalog.json_agg(pg_catalog.json_build_array(
     c.oid::bigint, (pg_catalog.pg_identify_object(c.tableoid, {counted table}, 0)).identity,
     pg_catalog.pg_stat_get_xact_tuples_inserted(c.oid), pg_catalog.pg_stat_get_xact_tuples_updated(c.oid),

@@ -3,11 +3,11 @@
 
 --- partner keys
 -- A join condition: the foreign keys `c` whose other table is locked together with the table `w.oid`.
--- pg_depend has an index by the referenced table, and pg_constraint has none.
+-- pg_depend has an index by the referenced table, and pg_constraint has none. A condition on `c` alone could make the planner scan it.
 c.oid = any (array(
   select objid from pg_catalog.pg_depend where w.partners <> 'none' and refobjid = w.oid
     and refclassid = 'pg_catalog.pg_class'::pg_catalog.regclass and classid = 'pg_catalog.pg_constraint'::pg_catalog.regclass))
-and c.contype = 'f' and case w.partners
+and case (case c.contype when 'f' then w.partners end)
   when 'all' then w.oid in (c.conrelid, c.confrelid)
   when 'referencing' then w.oid = c.confrelid
   when 'constraint' then w.oid = c.conrelid and c.conname = w.part

@@ -28,6 +28,7 @@ struct StepServices {
   HistoryWriter& writer;
   ToolHistory& tool_history;
   StepReporter& reporter;
+  Confinement& confinement;
 };
 
 // What proves that no other applier has taken over. Under the step lock, a lost session cannot be replaced. A
@@ -71,6 +72,7 @@ class StepRunner {
   ToolHistory& tool_history() { return services_.tool_history; }
   HistoryReader& reader() { return services_.reader; }
   StepReporter& reporter() { return services_.reporter; }
+  Confinement& confinement() { return services_.confinement; }
   LockWaiter lock_waiter(db::LockRequest request = {}) { return {session(), reporter(), context_, std::move(request)}; }
   ApplyResult result_of(const Rejection& refused, Leftover left) { return failures_.result_of(refused, left); }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "applier/repeat.h"
+#include "db/quote.h"
 #include "history/captured_table.h"
 #include "migration/source/step_identity.h"
 
@@ -157,7 +158,14 @@ db::Sql<void> ToolHistory::make_new_table(const db::RunOptions& waits) {
   const auto fence = SYZYGY_TRY(ledger_.fence());
   if (!fence.has_value()) return {};  // the claim's check reports that
   cache_->table = fence->kept_table;
-  const auto exists = SYZYGY_TRY(db_.has_table(table.spelled));
+  std::string spelled = table.spelled;
+  if (options_.is_tenant_schema) {
+    // A table in the tool's own schema is the lead's, and so is one further along the search path.
+    if (spelled != db::quoted_identifier(table.name)) return {};
+    const auto schema = SYZYGY_TRY(db_.query(db_.default_schema().sql));
+    spelled.insert(0, db::quoted_identifier(schema.front().front()) + ".");
+  }
+  const auto exists = SYZYGY_TRY(db_.has_table(spelled));
   if (exists) return {};
 
   db::ForeignWrite create;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "applier/confinement.h"
 #include "applier/repeat.h"
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
@@ -39,6 +40,7 @@ ApplyResult TransactionalOperation::run_transaction() {
     if (done) done = db_.open_step();
     if (done && covered) done = db_.keeping()->watch_losses();
     if (done) done = changes_.begin();
+    if (done) done = runner_.confinement().watch();
     if (done) done = submit_statements(waiter, waits);
     // Deferred triggers are the file's own work: they run with its role and search_path, which end before the COMMIT.
     if (done) done = db_.close_step(changes_session(step_) || changes_.is_watching());
@@ -47,6 +49,7 @@ ApplyResult TransactionalOperation::run_transaction() {
       done = db_.reset_session();
       if (done) done = db_.send();
     }
+    if (done) done = runner_.confinement().check();
     if (done && covered) done = db_.keeping()->check_losses(*covered);
     return done ? runner_.write_done(db::since(started), waits) : done;
   };

@@ -49,6 +49,14 @@ RowCounts counters_of(const migration::JsonValue& table) {
 
 }  // namespace
 
+void PostgresCounting::on_connected(bool has_plpgsql, bool has_many_tables) {
+  on_rollback();
+  forget_baseline();
+  has_plpgsql_ = has_plpgsql;
+  has_many_tables_ = has_many_tables;
+  is_unused_ = resets_counters();  // otherwise a reused session may still have counts
+}
+
 void PostgresCounting::start() {
   is_started_ = true;
   counted_ = {};
@@ -96,7 +104,8 @@ Statements PostgresCounting::before_message(bool has_begun) {
   phase_ = Phase::kOpen;
   reading_time_ = {};
   if (baseline_) return {};
-  Statements before = followed_by(as_reading(raise_reading("before", counters_query())), lock_reading());
+  const std::string tables = std::exchange(is_unused_, false) ? " and false" : "";
+  Statements before = followed_by(as_reading(raise_reading("before", counters_query() + tables)), lock_reading());
   return has_begun ? before : in_own_transaction(std::move(before));
 }
 

@@ -33,7 +33,7 @@ class PostgresCounting final : public Counting {
   void note_locks() override;
 
   // ---- for PostgresTransactions
-  void on_connected(bool has_plpgsql) { has_plpgsql_ = has_plpgsql; }
+  void on_connected(bool has_plpgsql, bool has_many_tables);
   // What must precede the message that has a submitted statement. `has_begun`: the server is in its transaction.
   Statements before_message(bool has_begun);
   [[nodiscard]] Statements before_commit() const;
@@ -42,8 +42,11 @@ class PostgresCounting final : public Counting {
   void on_reply(const std::vector<std::string>& readings, const Sql<void>& result);
   // The transaction is rolled back.
   void on_rollback();
-  // The session is new, or has run a statement without readings.
-  void forget_baseline() { baseline_.reset(); }
+  // The session has run a statement without readings.
+  void forget_baseline() {
+    baseline_.reset();
+    is_unused_ = false;
+  }
 
  private:
   enum class Phase : std::uint8_t { kIdle, kOpen, kClosing };  // of the transaction that is being counted
@@ -62,6 +65,7 @@ class PostgresCounting final : public Counting {
   PostgresTransactions& db_;
   bool has_plpgsql_ = false;
   bool has_many_tables_ = false;
+  bool is_unused_ = false;  // the session has run no migration yet, so its counters are 0
   bool is_rehearsal_ = false;
   bool is_started_ = false;
   Phase phase_ = Phase::kIdle;

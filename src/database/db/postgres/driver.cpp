@@ -10,6 +10,7 @@
 #include "base/sha256.h"
 #include "db/postgres/advice.h"
 #include "db/postgres/backfilling.h"
+#include "db/postgres/confining.h"
 #include "db/postgres/ddl_guard.h"
 #include "db/postgres/dependency_graph.h"
 #include "db/postgres/doctor.h"
@@ -17,6 +18,7 @@
 #include "db/postgres/keeping.h"
 #include "db/postgres/locks.h"
 #include "db/postgres/recovery.h"
+#include "db/postgres/session_reuse.h"
 #include "db/postgres/split_support.h"
 #include "db/postgres/transactions.h"
 #include "db/postgres/visibility.h"
@@ -38,6 +40,10 @@ constexpr const char* kDatabaseQuery =
 constexpr const char* kLanguageQuery =
     "select 1 from pg_catalog.pg_language where lanname = 'plpgsql' and pg_catalog.has_language_privilege(oid, "
     "'usage')";
+// The objects of the working schema. pg_depend has an index by schema, and the other catalogs have none.
+constexpr const char* kOwnObjects =
+    "array(select objid from pg_catalog.pg_depend where refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass "
+    "and refobjid = (select oid from pg_catalog.pg_namespace where nspname = pg_catalog.current_schema()))";
 // Some hosted servers deny this query. The ID in the fence row then identifies the database.
 constexpr const char* kSystemQuery = "select system_identifier from pg_catalog.pg_control_system()";
 
@@ -63,6 +69,11 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     prepare_key_ = std::strtoull(prepare_hash.substr(0, 16).c_str(), nullptr, 16) >> 1;
   }
 
+  ~PostgresDriver() override {
+    if (options_.is_tenant_schema && connected() && !pooled() && !held_ && !in_transaction())
+      SessionReuse::leave(address_, std::move(session_));
+  }
+
   Backfilling& backfilling() override { return backfilling_; }
   TableLocking* table_locking() override { return &locks_; }
   [[nodiscard]] int server_version() const override { return session_->server_version() / 10'000; }
@@ -73,6 +84,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   Replication* replication() override { return this; }
   SplitSupport* split_support() override { return &split_support_; }
   Keeping* keeping() override { return &keeping_; }
+  Confining* confining() override { return &confining_; }
 
   [[nodiscard]] bool is_rehearsal_copy() const override { return is_rehearsal_copy_; }
   [[nodiscard]] ErrorClass classify(std::string_view state) const override { return classify_sqlstate(state); }
@@ -219,21 +231,23 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   [[nodiscard]] Query tables_with(const std::vector<std::string>& columns) const override {
     std::string list;
     for (const std::string& column : columns) list += (list.empty() ? "'" : ",'") + column + "'";
-    return {
-        "select pg_catalog.format('%I.%I', n.nspname, c.relname), c.relname, pg_catalog.lower(a.attname), "
-        "pg_catalog.format_type(a.atttypid, a.atttypmod), "
-        "pg_catalog.has_schema_privilege(n.oid, 'usage') and pg_catalog.has_table_privilege(c.oid, 'select') "
-        "from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamespace "
-        "join pg_catalog.pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped "
-        "where c.relkind in ('r', 'p') and not c.relispartition and n.nspname !~ '^pg_' "
-        "and n.nspname not in ('information_schema', 'syzygy_dropped', $1) and (n.nspname = any "
-        "(pg_catalog.current_schemas(false)) or "
-        "(n.nspname, c.relname) = ('hdb_catalog', 'hdb_version') or "
-        "n.oid in (select relnamespace from pg_catalog.pg_class where relkind in ('r', 'p') group by relnamespace "
-        "having pg_catalog.count(*) <= 2)) and c.oid in (select attrelid from pg_catalog.pg_attribute where "
-        "pg_catalog.lower(attname) in (" +
-            list + ") and attnum > 0 and not attisdropped) order by c.relname, n.nspname, a.attnum",
-        {options_.schema}};
+    // Compiling the query would take longer than running it, so its plan must look cheap however large the catalog is.
+    return {fmt::format(
+                "select pg_catalog.format('%I.%I', n.nspname, c.relname), c.relname, pg_catalog.lower(a.attname), "
+                "pg_catalog.format_type(a.atttypid, a.atttypmod), "
+                "pg_catalog.has_schema_privilege(n.oid, 'usage') and pg_catalog.has_table_privilege(c.oid, 'select') "
+                "from pg_catalog.pg_class c, "
+                "lateral (select oid, nspname from pg_catalog.pg_namespace where oid = c.relnamespace offset 0) n, "
+                "lateral (select attnum, attname, atttypid, atttypmod from pg_catalog.pg_attribute "
+                "where attrelid = c.oid and attnum > 0 and not attisdropped offset 0) a "
+                "where c.oid = any ({}) and c.relkind in ('r', 'p') and not c.relispartition "
+                "and not pg_catalog.starts_with(n.nspname, 'pg_') and n.nspname not in ('information_schema', "
+                "'syzygy_dropped', $1) "
+                "and exists (select from pg_catalog.pg_attribute where attrelid = c.oid and attnum > 0 and not "
+                "attisdropped "
+                "and pg_catalog.lower(attname) in ({}) offset 0) order by c.relname, n.nspname, a.attnum",
+                possible_history_tables(), list),
+            {options_.schema}};
   }
 
   Sql<std::vector<migration::ExistingObject>> existing_objects() override {
@@ -248,7 +262,10 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
               "where n.nspname <> 'information_schema' and n.nspname not like 'pg\\_%' "
               "and n.nspname not in ('syzygy', 'syzygy_target', 'syzygy_dropped', $1) and not exists (select 1 from "
               "pg_catalog.pg_depend d "
-              "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')",
+              "where d.classid = o.list and d.objid = o.oid and d.deptype = 'e')" +
+                  (options_.is_tenant_schema
+                       ? fmt::format(" and n.nspname = pg_catalog.current_schema() and o.oid = any ({})", kOwnObjects)
+                       : ""),
               {options_.schema}));
     std::vector<migration::ExistingObject> objects;
     objects.reserve(rows.size());
@@ -357,15 +374,39 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
  private:
   [[nodiscard]] std::vector<Query> first_queries() const override {
-    return {own_tables(), {kDatabaseQuery}, {kLanguageQuery}, {shared_sql("is a rehearsal copy")}, {kSystemQuery}};
+    return {own_tables(),
+            {kDatabaseQuery},
+            {kLanguageQuery},
+            {shared_sql("is a rehearsal copy") + ", " + shared_sql("has many tables")},
+            {kSystemQuery}};
   }
   void on_connected(std::vector<Rows> answers) override {
     found_ = choose_schema(answers[0]);
     identity_ = identity_from(answers[1], answers.size() > 4 ? &answers[4] : nullptr);
-    counting_.on_connected(!answers[2].empty());
+    counting_.on_connected(!answers[2].empty(), answers[3][0][1] == "t");
     is_rehearsal_copy_ = answers[3][0][0] == "t";
     visibility_.forget();
     keeping_.on_connected(answers[1][0][3] == "t");
+  }
+
+  // An array of OIDs, for tables_with().
+  [[nodiscard]] std::string possible_history_tables() const {
+    if (!options_.is_tenant_schema) {
+      return "array(select pg_catalog.unnest(case when pg_catalog.cardinality(ids) <= 2 or nspname = any "
+             "(pg_catalog.current_schemas(false)) then ids "
+             "when nspname = 'hdb_catalog' then hasura end) from (select relnamespace, pg_catalog.array_agg(oid) as "
+             "ids, "
+             "pg_catalog.array_agg(oid) filter (where relname = 'hdb_version') as hasura from pg_catalog.pg_class "
+             "where relkind in ('r', 'p') group by relnamespace) t join pg_catalog.pg_namespace n on n.oid = "
+             "t.relnamespace)";
+    }
+    if (!found_.schema || !found_.readable) return kOwnObjects;
+    // Its kept table may be in another schema. The fence has "TOOL TABLE".
+    return fmt::format(
+        "{} || (select pg_catalog.to_regclass(pg_catalog.substr(kept_table, pg_catalog.strpos(kept_table, ' ') + "
+        "1))::pg_catalog.oid "
+        "from {} where application = {} and kept_table <> '')",
+        kOwnObjects, table("fence"), quoted_literal(options_.application));
   }
 
   [[nodiscard]] Query own_tables() const {
@@ -409,6 +450,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   std::uint64_t step_key_ = 0;
   std::uint64_t prepare_key_ = 0;
   PostgresBackfilling backfilling_{*this, options_.lock_timeout};
+  PostgresConfining confining_{*this};
   PostgresLocks locks_{*this};
   PostgresRecovery recovery_{*this};
   PostgresSplitSupport split_support_{*this};

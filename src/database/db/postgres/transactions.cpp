@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "db/pacing.h"
+#include "db/postgres/session_reuse.h"
 #include "db/quote.h"
 
 namespace syzygy::db {
@@ -120,11 +121,14 @@ Result<void> PostgresTransactions::connect() {
   if (connected() && !held_ && !in_transaction() && session_->closed()) disconnect();
   if (connected()) return {};
   const Duration answer_max = options_.answer_timeout + options_.lock_timeout;
-  session_ = SYZYGY_TRY(PostgresSession::open(address_, {.answer_max = answer_max,
-                                                         .unreachable_max = std::max(answer_max, options_.lease * 2),
-                                                         .stop_max = options_.stop_timeout,
-                                                         .quit = options_.quit,
-                                                         .report_after = options_.report_after}));
+  if (options_.is_tenant_schema) session_ = SessionReuse::take(address_);
+  if (!connected()) {
+    session_ = SYZYGY_TRY(PostgresSession::open(address_, {.answer_max = answer_max,
+                                                           .unreachable_max = std::max(answer_max, options_.lease * 2),
+                                                           .stop_max = options_.stop_timeout,
+                                                           .quit = options_.quit,
+                                                           .report_after = options_.report_after}));
+  }
 
   const std::string pooled = "pg_catalog.pg_backend_pid() <> " + std::to_string(session_->announced_pid());
   std::vector<std::string> statements{
@@ -148,8 +152,6 @@ Result<void> PostgresTransactions::connect() {
   replies.rows.erase(replies.rows.begin() + std::ssize(statements) - 2);
   replies.rows.erase(replies.rows.begin(), replies.rows.begin() + static_cast<std::ptrdiff_t>(own));
   on_connected(std::move(replies.rows));
-  counting_.on_rollback();
-  counting_.forget_baseline();
   if (withholds_messages_) session_->withhold_messages();
   return {};
 }

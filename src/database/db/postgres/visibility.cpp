@@ -17,9 +17,11 @@ std::string PostgresVisibility::working_schema() const {
   const bool chosen = db_.asks_for("search_path") || !schemas_.first.empty();
   return fmt::format(
       "select coalesce(pg_catalog.current_schema()::text, '') as schema, {}::text as default_of, "
-      "pg_catalog.current_schemas(false)::text[] as path, exists (select from pg_catalog.pg_class c join "
-      "pg_catalog.pg_namespace n on n.oid = c.relnamespace "
-      "where n.nspname = pg_catalog.current_schema()) as occupied",
+      "pg_catalog.current_schemas(false)::text[] as path, exists (select from pg_catalog.pg_depend "
+      "where refclassid = 'pg_catalog.pg_namespace'::pg_catalog.regclass and classid = "
+      "'pg_catalog.pg_class'::pg_catalog.regclass "
+      "and refobjid = (select oid from pg_catalog.pg_namespace where nspname = pg_catalog.current_schema())) as "
+      "occupied",
       chosen ? "''" : "current_user");
 }
 

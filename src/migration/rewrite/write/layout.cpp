@@ -11,6 +11,7 @@
 #include "migration/schema/replay.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/markers.h"
+#include "migration/source/shared_marker.h"
 #include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
@@ -180,6 +181,7 @@ class Layout {
     std::vector<std::string> markers;
     if (dialect_ != Dialect::kPostgres) return markers;
     if (allows_filtered_rows(migration_.up)) markers.emplace_back("-- syzygy:allow-filtered-rows");
+    if (allows_shared(migration_.up)) markers.emplace_back("-- syzygy:allow-shared");
     if (forbids_copies(migration_.up)) markers.emplace_back("-- syzygy:no-copy");
     return markers;
   }

@@ -151,6 +151,7 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
      "\" is no directive of sql-migrate that is known; known are "},
     {"-- syzygy:backfill [background], ", ""},
     {"-- syzygy:allow-filtered-rows, ", ""},
+    {"-- syzygy:allow-shared, ", ""},
     {"-- syzygy:no-copy, ", ""},
     {". A SET above it may change only TimeZone, DateStyle, IntervalStyle or search_path", ""},
     {"the markers are: -- syzygy:stage", "known are: -- syzygy:stage"},

@@ -1,0 +1,2 @@
+syzygy_library(syzygy_migration_tenants boundary.cpp)
+target_link_libraries(syzygy_migration_tenants PUBLIC syzygy_migration_plan syzygy_migration_rules)
