@@ -10,7 +10,7 @@ import subprocess
 import venv
 from pathlib import Path
 
-PACKAGES = ("Django==5.2.20", "psycopg[binary]==3.3.10", "django-pg-zero-downtime-migrations==0.20")
+PACKAGES = ("Django==5.2.20", "psycopg[binary]==3.3.10", "django-pg-zero-downtime-migrations==0.20", "django-tenants==4.0.1")
 
 SETTINGS = """
 import os

@@ -39,6 +39,7 @@ import round_rows
 import schema_row
 import stall_row
 import table_move_row
+import tenants_row
 import type_change_row
 import undo_row
 import verify_row
@@ -74,6 +75,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "drop": lambda: drop_row.drop(bench),
         "undo": lambda: undo_row.undo(bench),
         "django loop": lambda: loop_row.django_loop(bench),
+        "tenants": lambda: tenants_row.tenants(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
         "drift": lambda: schema_row.drift(bench),
