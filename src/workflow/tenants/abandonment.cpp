@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/name.h"
+#include "client/cpp/client.h"
 #include "migration/source/step_identity.h"
 #include "workflow/run/take_back.h"
 #include "workflow/tenants/guards.h"
@@ -17,13 +18,33 @@ bool has_step_to_abandon(const history::Snapshot& snapshot, const StepId& id) {
                              [&](const migration::AppliedStep& step) { return migration::belongs_to(step.id, id); });
 }
 
+// As a break-glass run, because the daemon takes any other token above its own for a sign that its store was reset.
+Result<void> revoke_leads_claim(const Context& context, applier::Target& lead) {
+  const auto snapshot = SYZYGY_TRY(lead.snapshot());
+  if (!has_open_claim(snapshot)) return {};
+  applier::BreakGlass request;
+  request.local = context.config.local;
+  request.incarnation = random_incarnation();
+  request.round =
+      RoundId{std::string(request.local ? history::kLocalRoundPrefix : "break-glass-") + request.incarnation.value};
+  request.who = actor_of(context.config);
+  request.reason = context.config.reason;
+  request.wait_max = database_wait_limit(context.config);
+  const auto say = [&](const applier::Progress& progress) { context.reporter.info(progress.text); };
+  const applier::BreakGlassResult result = lead.break_glass_begin(request, say, context.quit);
+  if (const Error* error = std::get_if<Error>(&result)) return std::unexpected(*error);
+  if (std::holds_alternative<applier::BreakGlassStarted>(result)) return lead.break_glass_end();
+  return failure(ErrorCode::kUnavailable, "DATABASE_BUSY",
+                 "a migration is still running. Nothing was changed. Wait for it or end it, then rerun this command");
+}
+
 // A frozen applier could otherwise commit in the lead what the tenants are about to lose, and a sign-up would take it.
 Result<void> stop_announced_step(const Context& context, Lead& lead, const StepId& id) {
   SYZYGY_TRY(lead.refresh(nullptr));
   const auto announced = lead.position().announced;
   if (!announced || announced->step.direction != Direction::kUp || !migration::belongs_to(announced->step.id, id))
     return {};
-  SYZYGY_TRY(revoke_claim(context, lead.target()));
+  SYZYGY_TRY(revoke_leads_claim(context, lead.target()));
   return lead.announce(nullptr, std::nullopt);
 }
 
