@@ -74,7 +74,8 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   options.rejects_null = migration::declared_harm(migration::kNullInRequiredColumn, of_.project.severities);
   options.effects = of_.schema.effects;
   options.proposed_reverses = of_.proposed_reverses;
-  if (of_.schema.database) options.catalogue = &*of_.schema.database;
+  // The catalog qualifies each name with the lead's schema, and the steps must run in every tenant's.
+  if (of_.schema.database && of_.config.tenants.empty()) options.catalogue = &*of_.schema.database;
   options.earlier = {written_.data(), &of_.migration};
   options.later = {&of_.migration + 1, written_.data() + written_.size()};
   return options;
