@@ -18,12 +18,14 @@ from .coded import coded
 from .daemon import Message, printable
 from .databases import ABORTED, IDLE, Postgres, is_lock_timeout, tightened
 from .progress import LOCK_WAIT, Progress
+from .shared_statements import do, literal
 from .sql_files import read_statements
 from .statements import controls_transaction, handles_errors, with_blocks_opened
-from .table_locks import ACCESS_EXCLUSIVE, CONFLICTS, Approach, TableLock, table_locks
+from .table_locks import ACCESS_EXCLUSIVE, CONFLICTS, Approach, TableLock, table_locks, upgraded_tables
 
 BRIEF_PAUSES = (0.01, 0.25)  # seconds between attempts, growing: after a short wait in the queue,
 LONG_PAUSES = (0.1, 5.0)  # and after a whole lock timeout
+BRIEF_SHARE = 0.1  # of the lock timeout: the most work that is repeated under a stronger lock
 TELL_EVERY_SECONDS = (10.0, 60.0)  # growing; the daemon escalates a wait that is reported as 10 s or longer
 
 _SQL = read_statements("shared_sql/locks.sql")
@@ -38,6 +40,13 @@ _RESTORE = (  # unless the statement has set its own
     "select pg_catalog.set_config('lock_timeout', pg_catalog.current_setting('syzygy.lock_timeout'), true) "
     "where pg_catalog.current_setting('lock_timeout') = pg_catalog.current_setting('syzygy.lock_limit', true)"
 )
+# A name may be that of an index, or of a table that the migration has not created yet.
+_LOCK_EXCLUSIVELY = """
+declare name regclass := (select oid from pg_catalog.pg_class where oid = pg_catalog.to_regclass({table}) and relkind in ('r', 'p'));
+begin
+  if name is not null then execute pg_catalog.format('lock table only %s in access exclusive mode {nowait}', name); end if;
+end
+"""
 T = TypeVar("T")
 
 
@@ -93,6 +102,8 @@ class LockWait:
         self.repeatable = repeatable
         self._expected = list(expected)
         self._held: Set[TableLock] = set()  # in this transaction, for certain
+        self._taken: Set[TableLock] = set()  # in this attempt, with any search path
+        self._contested: Set[str] = set()  # tables whose lock an earlier attempt could not upgrade
         self._blocking = False  # this transaction may hold a strong lock
         self._worked = 0.0  # seconds of statements in this attempt
         self._search_path = ""
@@ -114,6 +125,7 @@ class LockWait:
     def before_attempt(self) -> None:
         """Waits for the expected locks while no transaction is open."""
         self._held, self._blocking, self._worked = set(), False, 0.0
+        self._taken = set()
         self._rest()
         if self._expected and self._may_look:
             self._until_free(self._expected, in_attempt=False)
@@ -139,12 +151,29 @@ class LockWait:
         locks = table_locks(statements)
         if not self._needs_limit(sql, statements, locks):
             return self._timed(execute)
-        result = self.run_locking(locks, lambda: self._timed(execute))
+        result = self.run_locking(locks, lambda: self._upgrading(locks, execute))
+        self._taken.update(locks)
         self._held.update(locks)
         self._blocking = self._blocking or bool(locks)
         if not self.repeatable:
             self._begin_wait()
         return result
+
+    def _upgrading(self, locks: Sequence[TableLock], execute: Callable[[], T]) -> T:
+        """Avoids waiting to upgrade a lock that blocks writes: the server would at once abort a request that has read the table and then
+        writes it. The next attempt takes the stronger lock first. A migration that cannot start over has to wait."""
+        for table in dict.fromkeys(lock.name for lock in locks if lock.name in self._contested):
+            self._db.raw(do(_LOCK_EXCLUSIVELY.format(table=literal(table), nowait="")))
+        is_brief = self._worked * 1000 < self._timeout * BRIEF_SHARE  # reads would wait for that work, such as an index build
+        for table in upgraded_tables(self._taken, locks) if self.repeatable and is_brief else ():
+            try:
+                self._db.raw(do(_LOCK_EXCLUSIVELY.format(table=literal(table), nowait="nowait")))
+            except DatabaseError as error:
+                if not is_lock_timeout(error) or table in self._contested:
+                    raise
+                self._contested.add(table)
+                raise StartOver from error
+        return self._timed(execute)
 
     def _timed(self, execute: Callable[[], T]) -> T:
         began = time.monotonic()

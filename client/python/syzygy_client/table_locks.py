@@ -6,7 +6,7 @@ one that it misses still has a lock timeout.
 
 import re
 from dataclasses import dataclass
-from typing import Dict, Iterator, Optional, Sequence, Tuple
+from typing import AbstractSet, Dict, Iterator, List, Optional, Sequence, Tuple
 
 SHARE, SHARE_ROW_EXCLUSIVE, EXCLUSIVE, ACCESS_EXCLUSIVE = "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"
 _WRITERS = ("RowExclusiveLock", "ShareUpdateExclusiveLock", "ShareRowExclusiveLock", "ExclusiveLock", "AccessExclusiveLock")
@@ -45,10 +45,21 @@ class TableLock:
     partners: str = ""  # also locked: the tables at the other end of "all" foreign keys, or of those of a "constraint" or "column"
     part: str = ""  # that constraint or column
 
+    @property
+    def name(self) -> str:
+        """The table, spelled in one way."""
+        return re.sub(_WORD, lambda word: word[0] if word[0][0] == '"' else f'"{word[0].lower()}"', self.table)
+
 
 def table_locks(statements: Sequence[str]) -> Tuple[TableLock, ...]:
     """`statements`: from :func:`syzygy_client.statements.statements`."""
     return tuple(dict.fromkeys(lock for statement in statements for lock in _locks(statement)))
+
+
+def upgraded_tables(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[str]:
+    """Those that are locked against writes, and are now to be locked against reads too."""
+    readable = {lock.name for lock in held} - {lock.name for lock in held if lock.mode == ACCESS_EXCLUSIVE}
+    return sorted({lock.name for lock in wanted if lock.mode == ACCESS_EXCLUSIVE} & readable)
 
 
 def may_scan(statement: str) -> bool:

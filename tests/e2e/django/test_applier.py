@@ -142,6 +142,21 @@ class ApplierTest(unittest.TestCase):
         shop = self.shop({"0002_fill": f'migrations.RunSQL("LOCK shop_crate"), {FILL}, {hidden}'})
         self.assertIn("deadlock detected", self.deadlock(shop))
 
+    def test_a_stronger_lock_does_not_abort_a_request_that_reads_and_then_writes(self) -> None:
+        weaker = "CREATE TABLE faxes (id bigint REFERENCES shop_order)"
+        shop = self.shop({"0002_size": f'migrations.RunSQL(["{weaker}", "DELETE FROM shop_crate"]), {SIZE}'})
+        has_asked = "SELECT bool_or(NOT granted) OR count(*) = 1 FROM pg_locks WHERE relation = 'shop_order'::regclass"
+        with self.postgres.connect(shop.database) as gate, self.postgres.connect(shop.database) as request:
+            gate.execute("BEGIN; LOCK shop_crate")
+            process = self.alone(shop, SYZYGY_LOCK_TIMEOUT="1m")
+            wait_until("the migration has the weaker lock", lambda: shop.query("SELECT FROM pg_locks WHERE NOT granted"))
+            request.execute("BEGIN; SELECT FROM shop_order")
+            # The migration queues for a few milliseconds, so only the server can react in time.
+            spin = f"DO $$ BEGIN WHILE NOT ({has_asked}) LOOP END LOOP; DELETE FROM shop_order; END $$"
+            request.execute(f"SET statement_timeout = '1min'; SELECT pg_terminate_backend({gate.info.backend_pid}); {spin}; COMMIT")
+            gate.close()
+        self.ended(shop, process)
+
     def test_the_shorter_timeout_wins(self) -> None:
         settings = "current_setting('lock_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout')"
         note = f'migrations.RunSQL("INSERT INTO shop_order (note) SELECT {settings}", "")'
