@@ -12,6 +12,7 @@ from . import chain, serving
 from .errors import ConfigurationError
 from .settings import ROUNDS
 from .stages.checks import check_stages
+from .tenants import backend
 
 
 class SyzygyClientConfig(AppConfig):
@@ -23,6 +24,10 @@ class SyzygyClientConfig(AppConfig):
         checks.register(check_stages, "migrations")
         checks.register(chain.check_hidden_commands)
         checks.register(check_presence, deploy=True)
+        if self.apps.is_installed(backend.APP):
+            from .tenants import hooks
+
+            hooks.install()
         if serving.asked(os.environ):
             serving.watch()
 
@@ -32,7 +37,8 @@ def check_order(**_: Any) -> List[checks.CheckMessage]:
     first = get_commands()["migrate"]
     if not hasattr(settings, ROUNDS) or first == "syzygy_client":
         return []
-    if isinstance(load_command_class(first, "migrate"), chain.command_class("syzygy_client", "migrate")):
+    command = load_command_class(first, "migrate")
+    if isinstance(command, chain.command_class("syzygy_client", "migrate")) or backend.is_of_django_tenants(type(command)):
         return []
     return [
         checks.Warning(

@@ -13,6 +13,7 @@ from django.core.management.commands import migrate as django_migrate
 
 from .errors import ConfigurationError
 from .settings import ROUNDS
+from .tenants.backend import is_of_django_tenants
 
 APP = "syzygy_client"
 _BUILT_ON = ("syzygy", "django_migration_linter")  # our commands extend or replace theirs
@@ -51,7 +52,10 @@ def _chained(name: str) -> Optional[str]:
 def _combined(name: str, ours: Any) -> Any:
     """A class that also includes the chained command. None if that does not extend Django's."""
     app = _chained(name)
-    theirs = command_class(app, name) if app else ours
+    return combine(command_class(app, name) if app else ours, ours, name)
+
+
+def combine(theirs: Any, ours: Any, name: str) -> Any:
     if issubclass(theirs, ours):
         return theirs
     if issubclass(ours, theirs):  # it only re-exports one of our bases
@@ -61,8 +65,17 @@ def _combined(name: str, ours: Any) -> Any:
     return None
 
 
+def _of_tenants() -> Any:
+    """The migrate command of django-tenants, or a subclass, if it comes next. It calls ours."""
+    following = next((app for app in _hidden("migrate") if app not in _BUILT_ON), None)
+    command = command_class(following, "migrate") if following else None
+    return command if command and is_of_django_tenants(command) else None
+
+
 def migrate_command(ours: Any) -> Any:
     """The class that `manage.py migrate` runs."""
+    if of_tenants := _of_tenants():
+        return of_tenants
     app = _chained("migrate") or APP
     return _combined("migrate", ours) or _refusing_our_options(app, command_class(app, "migrate"))
 
@@ -101,12 +114,11 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
     found = []
     chained = _chained("migrate")
     configured = hasattr(settings, ROUNDS) or os.environ.get("SYZYGY_TARGET")
-    if chained and configured and not issubclass(command_class(chained, "migrate"), django_migrate.Command):
+    if chained and configured and not _of_tenants() and not issubclass(command_class(chained, "migrate"), django_migrate.Command):
         found.append(
             checks.Warning(
                 f'migrate is the command of "{chained}", which does not extend Django\'s: it has no quorum and no release gate.',
-                hint="Run it in one region. With django-tenants, set TENANT_BASE_MIGRATE_COMMAND to "
-                f'"{APP}.management.commands.migrate.Command" for the fence and the lock handling.',
+                hint=f"Run it in one region, or derive it from {APP}.management.commands.migrate.Command.",
                 id="syzygy_client.W003",
             )
         )

@@ -83,6 +83,7 @@ class Database:
         self.schema = SCHEMA
         self.lease = LEASE_SECONDS  # how long a frozen process may keep its locks
         self._session: object = None  # the driver's connection that ran our last statement
+        self._loss: Optional[BaseException] = None  # the last error that ended a session; cleaning up after it opens another
 
     def execute(self, sql: str, params: Sequence[object] = ()) -> List[Row]:
         with self.connection.cursor() as cursor:
@@ -101,10 +102,11 @@ class Database:
         if not isinstance(error, (OperationalError, InterfaceError, DatabaseError)):
             return False
         state = state_of(error)
-        if state in LOST_STATES or state.startswith("08") or self.connection.connection is None:
-            return True
+        is_reported = state in LOST_STATES or state.startswith("08") or self.connection.connection is None
         # Django may already have reconnected while it left the transaction.
-        return self.connection.connection is not self._session or not self._alive()
+        if is_reported or self.connection.connection is not self._session or not self._alive():
+            self._loss = error
+        return error is self._loss
 
     def _alive(self) -> bool:
         return True

@@ -10,7 +10,7 @@ import sys
 import time
 from contextlib import nullcontext
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, Iterable, List, Mapping, Optional, Tuple, Type
+from typing import TYPE_CHECKING, Any, Callable, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Type
 
 import django
 from django.db import connections
@@ -36,6 +36,7 @@ from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, c
 from .progress import RECONNECTING, Progress, listening
 from .settings import RoundSettings
 from .step_guard import StepGuard
+from .tenants.errors import TenantsFailed
 
 if TYPE_CHECKING:
     from .dropped.keeper import Keeper
@@ -159,12 +160,29 @@ class Lost(Exception):
     """The connection was lost during a migration outside a transaction: its progress is unknown."""
 
 
+class LeadStep(NamedTuple):
+    """A migration that a run is about to apply or revert in the public schema of django-tenants."""
+
+    executor: MigrationExecutor
+    migration: Migration
+    step: Step
+    state: ProjectState
+    run: Callable[[ProjectState], ProjectState]  # in the public schema
+    ask_gate: Callable[[], None]
+    tell: Callable[[Progress], None]
+    claim: Optional[Claim]
+    lease: float
+    guards_old_code: bool
+    ungated: Sequence[str]  # the steps that the run will apply without asking the gate again
+
+
 class Run:
     """Runs the migrations of one command, each under the fence.
 
     `claim` is that of the round. Without a round it is None, and the fence only keeps two processes from applying the same migration.
     `begin` asks the release gate about the step with that index, and raises if the step may not start.
     `guards_old_code`: a pre-deploy step may run while old code is running.
+    `with_tenants` runs each step in the tenants too.
     """
 
     def __init__(
@@ -181,9 +199,10 @@ class Run:
         observer: "Observer",
         guards_old_code: bool,
         begin: Optional[Callable[[int], None]] = None,
+        with_tenants: Optional[Callable[[LeadStep], ProjectState]] = None,
     ) -> None:
         self._target, self._claim, self._who, self._settings = target, claim, who, settings
-        self._tell, self._warn, self._begin = tell, warn, begin
+        self._tell, self._warn, self._begin, self._with_tenants = tell, warn, begin, with_tenants
         self._keeper, self._observer, self._guards_old_code = keeper, observer, guards_old_code
         # Asking before the first step tells the daemon that it need not hold back instances for steps that have not begun.
         self._asks_at = {index for index, step in enumerate(plan.steps) if index >= first and step.stage != PRE_DEPLOY}
@@ -244,8 +263,29 @@ class Run:
         index, step = known
         self.at = step.id
         self._tell(index, step.id, Progress())
-        with self._observer.observing(executor, migration, step.direction == DOWN, step.stage, state) as observation:
-            return self._until_committed(executor, migration, state, fake, apply, skip, observation)
+
+        def run(state: ProjectState) -> ProjectState:
+            with self._observer.observing(executor, migration, step.direction == DOWN, step.stage, state) as observation:
+                return self._until_committed(executor, migration, state, fake, apply, skip, observation)
+
+        if self._with_tenants is None:
+            return run(state)
+        next_gate = min((at for at in self._asks_at if at > index and self._begin), default=self._count)
+        return self._with_tenants(
+            LeadStep(
+                executor=executor,
+                migration=migration,
+                step=step,
+                state=state,
+                run=run,
+                ask_gate=partial(self._ask_gate, index),
+                tell=partial(self._tell, index, step.id),
+                claim=self._claim,
+                lease=self._target.database.lease,
+                guards_old_code=self._guards_old_code,
+                ungated=list(self._steps)[index:next_gate] if step.direction == UP else [],
+            )
+        )
 
     def _until_committed(
         self,
@@ -262,7 +302,7 @@ class Run:
         repeatable = fake or (atomic and is_repeatable(migration))
         locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
         resumable = not atomic and getattr(migration, "resumable", False)  # online steps, or ForEachRow
-        before = _without_apps(state)  # applying a migration changes the state, even if it fails
+        before = without_apps(state)  # applying a migration changes the state, even if it fails
         is_early = self._guards_old_code and step.stage == PRE_DEPLOY
         copies = self._keeper.copies_of(executor, migration, step.direction == DOWN, state, is_early, lambda: self._ask_gate(index))
         losses, began = 0, time.monotonic()
@@ -293,14 +333,14 @@ class Run:
                     committed = self._recover(step, guard, error, repeatable or resumable, losses)
                     self._tell(index, step.id, Progress())
                     if committed:
-                        state = skip(_without_apps(before))
+                        state = skip(without_apps(before))
                         break
                 elif self._target.database.is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
                     self._timed_out(locks, error, began)
                 else:
                     raise
             if guard.started:
-                state = _without_apps(before)
+                state = without_apps(before)
         assert guard.recorded is not None
         self._prerequisite, self.done = guard.recorded, index + 1
         if copies is not None:
@@ -376,6 +416,8 @@ class Run:
         """For the other parties: what failed and how, as text and as a coded message."""
         if isinstance(error, NotKept):
             return error.summary, error.coded_message
+        if isinstance(error, TenantsFailed):
+            return error.summary, coded_failure(self.at, error.first)
         place = place_in_migration(error)
         what = "post_migrate" if self.done == self._count else self.at or "migrate"
         text = f"{what} failed with {type(error).__name__}{place and ' at ' + place}"
@@ -391,6 +433,6 @@ def coded_failure(step: str, error: BaseException) -> Message:
     )
 
 
-def _without_apps(state: ProjectState) -> ProjectState:
+def without_apps(state: ProjectState) -> ProjectState:
     """A copy whose models are rendered only on first use, because rendering is slow."""
     return ProjectState({key: model.clone() for key, model in state.models.items()}, state.real_apps)

@@ -4,7 +4,7 @@
 """
 
 import os
-from typing import Any, Callable, Mapping, Optional
+from typing import Any, Callable, List, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations.loader import MigrationLoader
@@ -30,12 +30,14 @@ def interruption_text(mark: Optional[Begun], options: Mapping[str, Any]) -> str:
     if mark is None:
         return f"the outcome of a round is unknown, but no migration is unfinished\nhint: Run: {command(options, 'syzygyresolve')}"
     backward = ["--backwards"] if mark.direction == DOWN else []
+    schema = [f"--schema={options['schema_name']}"] if options.get("schema_name") else []
+    sqlmigrate = ["tenant_command", "sqlmigrate", *schema] if schema else ["sqlmigrate"]
     return (
         f"{'reverting ' if backward else ''}{mark.step} was begun outside a transaction and did not finish, so part of it may be committed\n"
         "hint: Make sure that it has stopped, and complete or undo it by hand. Its statements are shown by: "
-        f"{command(options, 'sqlmigrate', *mark.step.split('.', 1), *backward)}\n"
-        f"  If it is complete:    {command(options, 'syzygyresolve', mark.step, '--as', SUCCEEDED)}\n"
-        f"  If it may run again:  {command(options, 'syzygyresolve', mark.step, '--as', FAILED)}"
+        f"{command(options, *sqlmigrate, *mark.step.split('.', 1), *backward)}\n"
+        f"  If it is complete:    {command(options, 'syzygyresolve', mark.step, '--as', SUCCEEDED, *schema)}\n"
+        f"  If it may run again:  {command(options, 'syzygyresolve', mark.step, '--as', FAILED, *schema)}"
     )
 
 
@@ -68,10 +70,14 @@ class Operator:
             raise RoundEnded("another process is migrating; rerun this command when it has ended", rules.EXIT_ELSEWHERE) from None
         self._say(f"the target {self._name} is now {self._target.describe()}")
 
-    def resolve(self, step: Optional[str], verdict: Optional[str]) -> None:
+    def open_marks(self) -> List[Begun]:
+        return self._target.open_marks()
+
+    def resolve(self, step: Optional[str], verdict: Optional[str], has_rounds: bool = True) -> None:
+        """`has_rounds`: False for a tenant, whose interrupted migration fails the round instead of blocking it."""
         self._target.refuse_other_name(self._target.snapshot().target)
         mark = self._mark(step, verdict)
-        view = self._view()
+        view = self._view() if has_rounds else {}
         round_ = next((one for one in view.get("rounds", []) if rules.state_of(one) == rules.INDETERMINATE), None)
         completed = self._step(mark, view) if mark and verdict == SUCCEEDED else None
         token = self._claim(round_, view) if round_ else 0

@@ -45,13 +45,14 @@ Durations are seconds, or strings in the syntax of the ``syzygy`` command: ``500
 
 import math
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import ip_address
 from typing import Dict, Mapping, Optional, Tuple, Union
 from urllib.parse import urlsplit
 
 from .errors import ConfigurationError
 
+NO_TARGET = {"": "(none)"}
 DEFAULT_URL = "http://127.0.0.1:7410"
 WAIT_MAX = 60.0
 DURATION_MAX = 7 * 86400.0
@@ -282,6 +283,12 @@ def load(options: Mapping[str, object], environ: Mapping[str, str]) -> Settings:
             'otherwise meet at one barrier). Set it to the names of environment and project, e.g. "prefix": "staging/orders"'
         )
     return source.link(prefix, source.duration("timeout", Settings.timeout), source.duration("wait", Settings.wait, WAIT_MAX))
+
+
+def without_target() -> RoundSettings:
+    """For a project that needs the fence, and has no daemon."""
+    rounds = load_rounds({"target": NO_TARGET}, {})
+    return replace(rounds, link=replace(rounds.link, endpoints=()))
 
 
 def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> RoundSettings:

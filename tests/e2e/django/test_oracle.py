@@ -243,11 +243,7 @@ class OracleTest(unittest.TestCase):
             shop.write("customers/models.py", CUSTOMER)
             shop.write("customers/migrations/__init__.py", "")
             shop.write("customers/migrations/0001_initial.py", CUSTOMERS)
-            if shop.apps:
-                refused = shop.migrate(PARTIES[0])
-                self.assertEqual(refused.wait(), 2, refused.output())
-                self.assertRegex(refused.output(), "(?s)syzygy_client.W003.*the migrate command of django_tenants")
-            return self.migrate(shop).wait()
+            return self.in_a_round(shop)
 
         fenced = 'if os.environ["SHOP_APPS"]:\n    TENANT_BASE_MIGRATE_COMMAND = "syzygy_client.management.commands.migrate.Command"\n'
         for settings in (TENANTS, TENANTS + fenced):

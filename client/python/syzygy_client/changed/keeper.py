@@ -17,6 +17,7 @@ from ..fence import words_of
 from ..first_deployment import application_tables
 from ..settings import RoundSettings
 from ..shared_statements import query
+from ..suggestion import target_flags
 from .forecast import added_columns, forecast
 from .log import ChangeLog, Terms
 from .triggers import Triggers, in_use_key, keeping_triggers
@@ -116,7 +117,8 @@ class ChangeKeeper:
 
     def _close(self, log: ChangeLog, migration: Any, is_finished: bool) -> None:
         if kept := log.close(is_finished):
-            target = ["--target", self._rounds.target(self._connection.alias)] if self._rounds else []
+            target = target_flags(self._rounds, self._connection.alias)
+            target += ["--app", self._db.application] if self._db.application != RoundSettings.application else []
             command = shlex.join(["syzygy", "dropped", "restore", kept.name, "--database", "URL", *target])
             rows = f"{kept.rows:,} changed row{'s' * (kept.rows != 1)}"
             self._say(f"{migration}: kept {rows} of {listed(kept.tables)} until {kept.expires_at}. To undo the changes, run: {command}")

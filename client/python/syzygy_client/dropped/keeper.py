@@ -24,6 +24,7 @@ from ..settings import RoundSettings
 from ..stages.config import enabled
 from ..stages.inference import Inference, Origin
 from ..suggestion import command as manage_command
+from ..suggestion import target_flags
 from ..take_back.advice import TAKE_BACK
 from ..take_back.missing import missing_in
 from ..take_back.unrestored import NotRestored, TakenBack, taken_back, taken_back_by
@@ -259,12 +260,12 @@ class Keeper:
                 f"To prevent that, as an operator, run: syzygy presence gate --pause {flags}"
             )
 
-    def warn_about_pending(self) -> None:
+    def warn_about_pending(self, executor: Optional[MigrationExecutor] = None) -> None:
         """After ``--pre-deploy``: names the copies that would stop a deferred migration. It never fails."""
         if not (self._keeps and self._is_supported):
             return
         try:
-            for migration, losses in self._pending_losses():
+            for migration, losses in self._pending_losses(executor or MigrationExecutor(self._connection)):
                 with self._store.transaction():
                     copies = self._store.plan(losses).copies
                 for copy in copies:
@@ -294,7 +295,7 @@ class Keeper:
             self._warn(f"could not remove the expired copies of dropped data: {_why(error)}. A later migrate removes them")
 
     def _target_flag(self) -> str:
-        return f" --target {shlex.quote(self._rounds.target(self._connection.alias))}" if self._rounds else ""
+        return "".join(f" {shlex.quote(word)}" for word in target_flags(self._rounds, self._connection.alias))
 
     def _is_gate_paused(self) -> bool:
         """Without a party, this process takes part in no round, and the project may have no daemon."""
@@ -316,8 +317,8 @@ class Keeper:
             return forecast_sql(";\n".join(step.down or "" for step in reversed(load(migration).steps) if not step.deferred))
         return forecast_operations(migration.app_label, migration.operations, True, state, self._connection)._replace(may_hide=True)
 
-    def _pending_losses(self) -> Iterator[Tuple[Any, List[Loss]]]:
-        executor, reader = MigrationExecutor(self._connection), Reader()
+    def _pending_losses(self, executor: MigrationExecutor) -> Iterator[Tuple[Any, List[Loss]]]:
+        reader = Reader()
         pending = [migration for migration, backward in executor.migration_plan(executor.loader.graph.leaf_nodes()) if not backward]
         state = executor._create_project_state(with_applied_migrations=True) if pending else None
         for migration in pending:

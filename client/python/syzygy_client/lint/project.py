@@ -30,6 +30,7 @@ from ..stages.inference import Inference, Origin
 from ..stages.losses import Loss, of_release, of_unknown_releases
 from ..stages.order import misordered, order_advice
 from ..stages.verdict import Kind
+from ..tenants.backend import for_all_schemas
 from .advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
 from .locks import locked_by
 from .program import Failed, run
@@ -98,7 +99,8 @@ class Project:
             if unclear and key in wanted:
                 self._add(report, key, "stage-ambiguous", unclear)
         if self.dialect != MYSQL:
-            written = Writer(self.loader, self.connection, self._cache(), backwards=directory is not None).write(before, plan)
+            with for_all_schemas():
+                written = Writer(self.loader, self.connection, self._cache(), backwards=directory is not None).write(before, plan)
             self._judge_sql(report, wanted, self._files(plan, written, stages), written, stages, directory)
         elif directory:
             raise Failed("--write needs PostgreSQL or SQLite; use manage.py sqlmigrate instead")

@@ -10,7 +10,7 @@ import os
 import sys
 import tempfile
 from contextlib import suppress
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import AbstractSet, Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
 
 import django
 from django.conf import settings
@@ -44,8 +44,10 @@ class Written(NamedTuple):
     back: List[str]  # the SQL of the revert, if it was requested
 
 
-def load(connection: Any = None) -> MigrationLoader:
-    """Loads all migrations on disk. A squashed migration is left out while those that it replaces exist, because it would repeat them."""
+def load(connection: Any = None, divided: Optional[AbstractSet[Key]] = None) -> MigrationLoader:
+    """Loads all migrations on disk. A squashed migration is left out while those that it replaces exist, because it would repeat them.
+
+    With `divided`, the other squashed migrations replace their parts, as in Django."""
     loader = MigrationLoader(None, load=False, replace_migrations=False)
     with suppress(NodeNotFoundError):  # one that was squashed and deleted may still be depended on; the graph is checked below
         loader.build_graph()
@@ -62,7 +64,7 @@ def load(connection: Any = None) -> MigrationLoader:
             for name in names:
                 settle(name)
             parts = [one for name in names for one in standing_for(name)]
-            if all(name in loader.disk_migrations for name in names):
+            if (divided is None or key in divided) and all(name in loader.disk_migrations for name in names):
                 loader.graph.remove_replacement_node(key, parts)
                 replaced[key] = parts
             else:

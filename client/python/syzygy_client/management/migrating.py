@@ -6,6 +6,7 @@ from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Sequence, T
 
 import django
 from django.apps import apps
+from django.conf import settings
 from django.core.management.base import BaseCommand
 from django.core.management.commands import migrate as django_migrate
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -20,7 +21,7 @@ from ..daemon import Daemon, Message, Trouble
 from ..deployment import Terms, why_unfinished
 from ..dropped.keeper import Keeper
 from ..dropped.problems import NotKept
-from ..errors import Refused, RoundEnded, SyzygyError
+from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError
 from ..executor import DjangoPlan, Planned, files_of, names_of, plan_of, planning, step_of, user_and_host
 from ..fence import Busy, Name, NameDiffers, Target, words_of
 from ..first_deployment import lacked_by_running
@@ -39,10 +40,11 @@ from ..protection import protecting_rows
 from ..recovery import interruption_text
 from ..release_check import record_release
 from ..rows.executor import with_row_loops
-from ..settings import DURATION_MAX, RoundSettings, duration_of
+from ..settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
 from ..stages import config as stage_config
 from ..stages.planning import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
 from ..take_back.postponed import skipping_finished
+from ..tenants.errors import TenantsFailed
 
 STAGED = apps.is_installed("syzygy")
 if STAGED:
@@ -50,8 +52,20 @@ if STAGED:
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 
 CLIENT_VERSION = f"syzygy-client {__version__}, Django {django.get_version()}"
+LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options that apply no migration
+CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
 VOTE_DEFAULT = "7d"
 VOTE_MAX = 365 * 86400.0
+
+
+def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
+    """None if rounds are not configured. Environment variables alone do not switch a project from the quorum backend to rounds."""
+    options = getattr(settings, ROUNDS, None)
+    if options is None and (hasattr(settings, BARRIER) or not environ.get("SYZYGY_TARGET")):
+        return None
+    if options is not None and not isinstance(options, dict):
+        raise ConfigurationError(f'{ROUNDS} must be a dictionary, such as {{"target": "orders-prod", "party": "eu-west"}}')
+    return load_rounds(options or {}, environ)
 
 
 def voting(options: Mapping[str, Any]) -> Message:
@@ -78,7 +92,8 @@ def pre_deploy_options() -> Dict[str, Any]:
 
 def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
     """Adds online steps, loops over rows, and the checks for migrations that would lose data or block the application for long."""
-    base = with_online_steps(skipping_finished(base), verifies=not (options.get("fake") or options.get("wait")))
+    verifies = not (options.get("fake") or options.get("wait"))
+    base = with_online_steps(skipping_finished(base), verifies, has_tenants=bool(options.get("fleet")))
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
     base = with_row_loops(base, partial(_say, command, options))
@@ -105,6 +120,7 @@ class Migrate:
             self.executor = keeping(self.executor, self.warn)
         self.keeper = Keeper(command, options, rounds, is_used=True)
         self.observer: Observer = options["observer"]
+        self.fleet: Any = options.get("fleet")  # with django-tenants, a tenants.fleet.Fleet
         self.target_name = rounds.target(options["database"], DEFAULT_DB_ALIAS)
         self.party = rounds.link.party or ""
         self.who = f"{self.party or 'migrate'} ({user_and_host()})"
@@ -133,7 +149,10 @@ class Migrate:
             why = self._why_old_code_may_run()
             if why is None:
                 fence = partial(self.target.holding, None, self.rounds.lock_timeout) if self.target else None
-                return self.keeper.dropping_kept(partial(drop_kept, self.connection), fence)
+                self.keeper.dropping_kept(partial(drop_kept, self.connection), fence)
+                if self.fleet:
+                    self.fleet.leftovers.drop_kept()
+                return
         except NotKept:  # a later migrate would fail in the same way
             raise
         except Busy:
@@ -183,6 +202,8 @@ class Migrate:
                 raise
             downtime = recovery.command(self.options, "migrate", "--ignore-gate")  # plain migrate would wait for votes or the hold
             raise AmbiguousPlan(f"{error}\nhint: To apply both stages while no old code is running, run: {downtime}") from None
+        except TenantsFailed:  # it has the advice for each tenant
+            raise
         except SyzygyError as error:
             takes_back = any(isinstance(one, CreateIfMissing) for migration, _ in self.planned for one in migration.operations)
             if takes_back and isinstance(error, Refused) and error.reason == "STEP_ID_IN_USE":  # the daemon would have it renumbered
@@ -195,7 +216,7 @@ class Migrate:
             if is_misbound and self.commits_ddl:
                 hint = f"On MySQL and MariaDB, rebind with this instead: {recovery.command(self.options, 'syzygyrebind')}"
                 raise RoundEnded(f"{error}\nhint: {hint}", error.code) from None
-            if error.code == rules.EXIT_INDETERMINATE and self.target and (self.commits_ddl or self.is_round):
+            if error.code == rules.EXIT_INDETERMINATE and self.target and (self.commits_ddl or self.is_round or self.fleet):
                 with suppress(DatabaseError, InterfaceError):
                     self.target.wake()
                     raise RoundEnded(interruption_text(next(iter(self.target.open_marks()), None), self.options), error.code) from None
@@ -248,11 +269,13 @@ class Migrate:
         manifest = self.manifest() if self.loader is not None else None
         try:
             if manifest is not None:
-                regions.refuse_incompatible(
-                    self.rounds.link, self.target_name, self.release, manifest, partial(self.keeper.hints_for_lacking, self.loader)
-                )
+                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest, self._hints_for_lacking)
         except (Trouble, Refused) as error:
             self.warn(f"could not check that this release can run on the schema: {error}")
+
+    def _hints_for_lacking(self, step: str) -> str:
+        of_tenants: str = self.fleet.hint_for_lacking(self.loader, step) if self.fleet else ""
+        return of_tenants or self.keeper.hints_for_lacking(self.loader, step)
 
     def snapshot_json(self, snapshot: Snapshot) -> Message:
         return {**snapshot.to_json(map(str, self.disk.values())), "lastStep": _last(snapshot.recent)}

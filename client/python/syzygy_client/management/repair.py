@@ -1,7 +1,7 @@
 """The base of the commands that repair a target."""
 
 import os
-from typing import Any
+from typing import Any, Optional
 
 from django.core.management.base import BaseCommand, CommandParser
 from django.db import DEFAULT_DB_ALIAS
@@ -11,8 +11,8 @@ from ..errors import ConfigurationError, RoundEnded
 from ..fence import words_of
 from ..recovery import Operator
 from ..rules import EXIT_DATABASE
-from ..settings import ROUNDS
-from .commands.migrate import configured
+from ..settings import ROUNDS, RoundSettings
+from .migrating import configured
 
 
 class OperatorCommand(BaseCommand):
@@ -23,13 +23,18 @@ class OperatorCommand(BaseCommand):
         parser.add_argument("--reason", default="no reason given", help="For the audit log.")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        rounds = configured(os.environ)
-        if rounds is None:
-            raise ConfigurationError(f"this command needs the target that migrate uses: set {ROUNDS}, or SYZYGY_TARGET")
         try:
-            self.repair(Operator(rounds, options, lambda text: self.stdout.write(f"syzygy: {text}")), options)
+            self.repair(configured(os.environ), options)
         except (DatabaseError, InterfaceError) as error:
             raise RoundEnded(f"the database {options['database']}: {words_of(error)}", EXIT_DATABASE) from error
 
-    def repair(self, operator: Operator, options: Any) -> None:
+    def operator(self, rounds: Optional[RoundSettings], options: Any) -> Operator:
+        if rounds is None:
+            raise ConfigurationError(f"this command needs the target that migrate uses: set {ROUNDS}, or SYZYGY_TARGET")
+        return Operator(rounds, options, self.say)
+
+    def say(self, text: str) -> None:
+        self.stdout.write(f"syzygy: {text}")
+
+    def repair(self, rounds: Optional[RoundSettings], options: Any) -> None:
         raise NotImplementedError

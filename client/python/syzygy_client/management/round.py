@@ -321,6 +321,7 @@ class Round(Migrate):
             self.database, elected.plan, first, claim, self.who, self.rounds,
             lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
             self.keeper, self.observer, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index),
+            self.fleet and self.fleet.step,
         )  # fmt: skip
         self.database.limit_idle(session.lease)
         own_session = self.database.session()

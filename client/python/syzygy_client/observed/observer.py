@@ -55,9 +55,15 @@ class Observer:
     """Appends to `reports`. Raises ConfigurationError for an invalid option. `is_used`: False for a command that must keep nothing."""
 
     def __init__(
-        self, command: BaseCommand, options: Mapping[str, Any], rounds: Optional[RoundSettings], reports: List[StepReport], is_used: bool
+        self,
+        command: BaseCommand,
+        options: Mapping[str, Any],
+        rounds: Optional[RoundSettings],
+        reports: List[StepReport],
+        is_used: bool,
+        tenant: str = "",
     ) -> None:
-        self._command, self._options, self._reports = command, options, reports
+        self._command, self._options, self._reports, self._tenant = command, options, reports, tenant
         self._connection = connections[options["database"]]
         self._is_used = is_used and not options.get("fake") and not is_observed(self._connection)
         self._changes = ChangeKeeper(self._connection, options, rounds, self._say, self._warn)
@@ -69,7 +75,7 @@ class Observer:
         if not self._is_used:
             yield Observation(connection)
             return
-        report = StepReport(str(migration), self._options.get("rehearsed_stage", stage), backward)
+        report = StepReport(str(migration), self._options.get("rehearsed_stage", stage), backward, tenant=self._tenant)
         self._reports.append(report)
         with ExitStack() as stack:
             stack.enter_context(observing(connection))

@@ -52,6 +52,7 @@ class StepReport:
     ms: int = 0
     wal_bytes: Optional[int] = None
     caveats: Set[Caveat] = field(default_factory=set)
+    tenant: str = ""
     _tables: Dict[str, TableReport] = field(default_factory=dict)
 
     def table(self, qualified: str) -> TableReport:
@@ -78,10 +79,14 @@ def count_lines(step: StepReport) -> Iterator[str]:
     yield from _caveat_lines([step])
 
 
-def formatted(steps: Sequence[StepReport], output: str, is_rehearsal: bool, has_failed: bool) -> str:
+def formatted(
+    steps: Sequence[StepReport], output: str, is_rehearsal: bool, has_failed: bool, tenants: Optional[Dict[str, Any]] = None
+) -> str:
     """`output` is the value of --output."""
     if output == "json":
-        return json.dumps({"steps": [_step_json(step, is_rehearsal) for step in steps]}, indent=2)
+        return json.dumps(
+            {"steps": [_step_json(step, is_rehearsal) for step in steps], **({"tenants": tenants} if tenants else {})}, indent=2
+        )
     nothing = "No migration was applied." if has_failed else "No migration is pending."
     if output == "markdown":
         return f"### {'The rehearsal failed' if has_failed else 'Rehearsal'}\n\n{_as_markdown(steps) if steps else nothing}"
@@ -105,6 +110,7 @@ def _step_json(step: StepReport, is_rehearsal: bool) -> Dict[str, Any]:
     return {
         "id": step.id,
         "name": step.id.partition(".")[2],
+        **({"tenant": step.tenant} if step.tenant else {}),
         "stage": step.stage,
         "direction": "down" if step.backward else "up",
         "applied": step.applied,
@@ -122,7 +128,8 @@ def _caveat_lines(steps: Sequence[StepReport]) -> List[str]:
 def _rows(steps: Sequence[StepReport]) -> Iterator[Tuple[str, ...]]:
     blank = ("", "", "")
     for step in steps:
-        about = (printable(step.id), "revert" if step.backward else _STAGES.get(step.stage, ""), _duration(step.ms))
+        label = f"{step.id} in {step.tenant}" if step.tenant else step.id
+        about = (printable(label), "revert" if step.backward else _STAGES.get(step.stage, ""), _duration(step.ms))
         effects = [(printable(table.name), _blocked(table), _effects(table)) for table in step.tables]
         if not step.applied:
             effects.append(("", "", "failed"))

@@ -14,7 +14,7 @@ from .position import ALL_DONE
 from .unfinished import Unfinished, key_of, replaced_by
 
 
-def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[MigrationExecutor]:
+def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants: bool) -> Type[MigrationExecutor]:
     """Use one class for a whole command, which is a first deployment if the database was empty when it first planned."""
 
     class WithOnlineSteps(base):
@@ -45,6 +45,8 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool) -> Type[Mig
         def _is_implied(self, migration: Any) -> bool:
             """Whether it only finishes a migration that this database has applied as written."""
             if not isinstance(migration, Online) or not migration.finishes or migration.operations:
+                return False
+            if has_tenants:  # they have steps left even if the public schema has none, so it must pass the gate
                 return False
             parents = self.loader.graph.node_map[key_of(migration)].parents
             if any(parent.key not in self.loader.applied_migrations for parent in parents):

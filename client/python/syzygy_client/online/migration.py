@@ -33,6 +33,7 @@ class Online(migrations.Migration):
     is_first_deployment = False
     finishes_itself = False  # its app is new, and finished_by is gone, as after a squash
     resumable = False
+    serves_both_releases = False  # a new tenant needs the steps even within the transaction that creates it
     is_reverted_with_finished = False
 
     def apply(self, project_state: ProjectState, schema_editor: Any, collect_sql: bool = False) -> ProjectState:
@@ -108,13 +109,14 @@ class Online(migrations.Migration):
     def _uses_steps(self, state: ProjectState, connection: Any) -> bool:
         """Whether to run the steps instead of the operations.
 
-        Steps cannot run in the caller's transaction. Steps that only avoid locks are also skipped in a new database, and if ``migrate`` has
+        Steps are skipped in the caller's transaction. Steps that only avoid locks are also skipped in a new database, and if ``migrate`` has
         rewritten the operations to keep a package's column or default.
         """
         fills = any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in self.operations)
         is_rewritten = [one for one in self.operations if not _is_appended(one)] != list(type(self).operations)
         is_useful = not self.finishes_itself if self.finished_by else fills or not (self.is_first_deployment or is_rewritten)
-        return bool(self.steps and is_useful and connection.get_autocommit()) and self._is_routed_to(state, connection)
+        can_run = connection.get_autocommit() or self.serves_both_releases
+        return bool(self.steps and is_useful and can_run) and self._is_routed_to(state, connection)
 
     def _is_routed_to(self, state: ProjectState, connection: Any) -> bool:
         """Whether the routers allow all of its operations in this database."""

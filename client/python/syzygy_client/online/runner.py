@@ -5,6 +5,7 @@ table locks is left to the fence's statement wrapper, as for every migration.
 """
 
 import re
+import shlex
 import time
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -21,6 +22,7 @@ from ..dropped.step import run_online_step
 from ..patching import replaced
 from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from ..statements import statement_texts
+from ..tenants.backend import has_tenants
 from .authorship import is_generated
 from .names import with_live_names
 from .position import Position, Reached
@@ -31,6 +33,7 @@ BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writ
 BATCH_PAGES = (4, 200)
 
 _RAISED = "P0001"  # by a precondition in the generated SQL
+_CONCURRENTLY = re.compile(r"(?m)^((?:CREATE|CREATE UNIQUE|DROP) INDEX) CONCURRENTLY")
 _PAGES = """
 SELECT coalesce(max(pg_relation_size(part)), 0) / current_setting('block_size')::bigint
 FROM (SELECT %(table)s::regclass AS part UNION SELECT relid FROM pg_partition_tree(%(table)s::regclass)) AS parts
@@ -64,6 +67,7 @@ class Runner:
     def __init__(self, migration: Any, connection: Any) -> None:
         self._migration, self._connection = migration, connection
         self.file = load(migration)
+        self._is_in_callers_transaction = not connection.get_autocommit()  # as for a new tenant
         self._position = Position(connection, migration.app_label, migration.name)
         self.reached = self._position.read()
         if self.reached and self.reached.checksum != migration.steps:
@@ -154,6 +158,10 @@ class Runner:
     def _backfill(self, step: Step) -> None:
         """A resumed backfill reads the table from its start, and writes only the remaining rows."""
         update = step.sql.rstrip(";")
+        if self._is_in_callers_transaction:  # no batch could commit, and no table with pending checks could be altered afterwards
+            self._transaction(update)
+            self._connection.check_constraints()
+            return
         with self._connection.cursor() as cursor:
             cursor.execute(_PAGES, {"table": step.table})
             (pages,) = cursor.fetchone()
@@ -218,7 +226,8 @@ class Runner:
         if self.reached:
             yield f"To undo the earlier steps, run: {command('--abandon')}"
         if is_refused:
-            yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')} (with --flag=… for a flag of split)"
+            schema = f" --schema={shlex.quote(self._connection.schema_name)}" if has_tenants(self._connection) else ""
+            yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')}{schema} (with --flag=… for a flag of split)"
         if is_refused and not self._migration.finished_by:
             yield f"To apply the migration as written, with its locks, run: {command('--remove')}"
 
@@ -227,6 +236,8 @@ class Runner:
 
     def _execute(self, sql: str) -> None:
         """Several statements go in one message, so that a refused lock releases those of all."""
+        if self._is_in_callers_transaction:
+            sql = _CONCURRENTLY.sub(r"\1", sql)
         if sql:
             with self._connection.cursor() as cursor:
                 cursor.execute(sql)

@@ -7,7 +7,7 @@ import os
 import sys
 import time
 from contextlib import nullcontext, redirect_stdout
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Set, Union
+from typing import TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Sequence, Set, Union
 
 from django.conf import settings
 from django.core import mail
@@ -25,8 +25,19 @@ from syzygy_client.executor import WAITING, Lost, Run
 from syzygy_client.fence import Changed, Target, Unfinished
 from syzygy_client.interrupts import Interrupted, Interrupts
 from syzygy_client.kept import drop_kept, has_kept
-from syzygy_client.management.migrating import CLIENT_VERSION, STAGED, Migrate, is_pre_deploy, pre_deploy_options, voting, watching
+from syzygy_client.management.migrating import (
+    CHANGES_MAX,
+    CLIENT_VERSION,
+    LOOKS_ONLY,
+    STAGED,
+    Migrate,
+    is_pre_deploy,
+    pre_deploy_options,
+    voting,
+    watching,
+)
 from syzygy_client.management.migrating import VOTE_MAX as VOTE_MAX  # a released name
+from syzygy_client.management.migrating import configured as configured
 from syzygy_client.management.round import Round
 from syzygy_client.observed import rehearsal, report
 from syzygy_client.observed.observer import Observer
@@ -35,11 +46,15 @@ from syzygy_client.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.patching import replaced
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
 from syzygy_client.progress import Progress
-from syzygy_client.settings import BARRIER, ROUNDS, RoundSettings, load_rounds
+from syzygy_client.settings import BARRIER, ROUNDS, RoundSettings, without_target
 from syzygy_client.stages import config as stage_config
 from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.planning import PreDeployOption, guessed_steps, step_stages
 from syzygy_client.step_guard import is_guarded
+from syzygy_client.tenants.backend import has_tenants
+
+if TYPE_CHECKING:
+    from syzygy_client.tenants.fleet import Fleet
 
 if STAGED:
     from syzygy.management.commands import migrate as staged_migrate
@@ -47,25 +62,14 @@ if STAGED:
 else:
     _Base = type("_Base", (PreDeployOption, django_migrate.Command), {})
 
-LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options that apply no migration
 UNCOORDINATED = {"quorum": 1, "release": "", "vote": False, "deployed": False, "hold": None, "ignore_gate": True}
 WAIT_POLL_SECONDS = 1.0
-CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
-
-
-def configured(environ: Mapping[str, str]) -> Optional[RoundSettings]:
-    """None if rounds are not configured. Environment variables alone do not switch a project from the quorum backend to rounds."""
-    options = getattr(settings, ROUNDS, None)
-    if options is None and (hasattr(settings, BARRIER) or not environ.get("SYZYGY_TARGET")):
-        return None
-    if options is not None and not isinstance(options, dict):
-        raise ConfigurationError(f'{ROUNDS} must be a dictionary, such as {{"target": "orders-prod", "party": "eu-west"}}')
-    return load_rounds(options or {}, environ)
 
 
 class Command(_Base):
     _creations: Sequence[CreateIfMissing] = ()  # of the migrations that this run has applied
     _keeper: Optional[Keeper] = None
+    _fleet: "Optional[Fleet]" = None
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
@@ -139,6 +143,9 @@ class Command(_Base):
         parser.set_defaults(**{name: regions.Default(parser.get_default(name)) for name in ("quorum", "quorum_timeout")})
 
     def handle(self, *args: Any, **options: Any) -> None:
+        if options.get("only_signals"):  # for a tenant that has been migrated
+            django_migrate.Command.handle(self, *args, **options)
+            return
         rounds = configured(os.environ)
         output, rehearses = options.get("output", "text"), bool(options.get("rehearse"))
         steps: List[report.StepReport] = []
@@ -154,7 +161,7 @@ class Command(_Base):
                 (self._rehearse if rehearses else self._migrate)(args, {**options, "stdout": self.stderr._out}, rounds, steps)
             has_failed = False
         finally:
-            self.stdout.write(report.formatted(steps, output, rehearses, has_failed))
+            self.stdout.write(report.formatted(steps, output, rehearses, has_failed, self._fleet.counts() if self._fleet else None))
 
     def _rehearse(
         self, args: Sequence[Any], options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]
@@ -194,8 +201,37 @@ class Command(_Base):
             raise ConfigurationError(
                 "--wait and --ignore-gate cannot be combined with --quorum, --deployed, --vote or --hold; remove one of the conflicting options"
             )
+        fleet = self._fleet = self._fleet_for(options, rounds, steps)
+        if fleet is None:
+            return self._migrate_schema(args, options, rounds, steps)
+        with fleet.running():
+            only_reads = any(options.get(name) for name in ("wait", *LOOKS_ONLY))
+            if not only_reads and fleet.skips_lead():
+                return fleet.migrate_selected()
+            self._migrate_schema(args, options, rounds or without_target(), steps)
+            fleet.conclude()
+
+    def _fleet_for(self, options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]) -> "Optional[Fleet]":
+        """None unless the public schema of django-tenants leads its tenants. Completes the options."""
+        if not has_tenants(connections[options["database"]]):
+            return None
+        from syzygy_client.tenants import fleet, lead, routes
+
+        if not routes.is_led(connections[options["database"]], options):
+            return None
+        options.update({**routes.our_defaults(), **options})
+        if rounds is None and options["quorum"] > 1:
+            raise ConfigurationError(f"with django-tenants, --quorum needs the setting {ROUNDS} instead of {BARRIER}")
+        options.update({} if rounds else {"release": ""})
+        led = options["fleet"] = fleet.Fleet(lead.Lead(self, options, rounds or without_target(), steps))
+        return led
+
+    def _migrate_schema(
+        self, args: Sequence[Any], options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]
+    ) -> None:
+        quorum, is_coordinated = options.get("quorum") or 1, voting(options) or self._fleet
         # Django's test runner creates its databases with this command. A test with a quorum backend keeps using it.
-        in_test = hasattr(mail, "outbox") and not about and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
+        in_test = hasattr(mail, "outbox") and not is_coordinated and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
         looks_only = any(options.get(name) for name in LOOKS_ONLY)
         applies = not (nested or looks_only or in_test or options.get("wait"))
@@ -230,7 +266,7 @@ class Command(_Base):
         if isinstance(way, _Alone) and way.needs_gate():
             stages, way = way.stages, Round(self, options, rounds, 1)
             way.stages = stages
-        with way.advising():
+        with way.advising(), self._fleet.following() if self._fleet else nullcontext():
             if not (isinstance(way, Round) and options.get("checks_rollout")) or way.may_vote():
                 way.migrate()
         way.keeper.advise_after_revert()
@@ -264,7 +300,10 @@ class Command(_Base):
 def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
     """Whether this command is the post-deploy stage of all apps, and something was kept for old code."""
     is_partial = STAGED or any(options.get(name) for name in ("pre_deploy", "app_label", "fake", *LOOKS_ONLY))
-    return not is_partial and has_kept(connections[options["database"]])
+    fleet = options.get("fleet")
+    if is_partial or (fleet and not fleet.is_level):
+        return False
+    return has_kept(connections[options["database"]]) or bool(fleet and fleet.leftovers.has_kept())
 
 
 class _Waiter(Migrate):
@@ -298,7 +337,7 @@ class _Alone(Migrate):
         super().__init__(command, options, rounds)
         self.told = ""
         self.ungated: Set[str] = set()  # the migrations that skip the gate because they are pre-deploy
-        # Without our options, the caller is another command, such as django-tenants creating a schema.
+        # Without our options, the caller is another command.
         self.own_command = "ignore_gate" in options
 
     def needs_gate(self) -> bool:
@@ -379,6 +418,7 @@ class _Alone(Migrate):
                 self.keeper,
                 self.observer,
                 guards_old_code,
+                with_tenants=self.fleet and self.fleet.step,
             )
             try:
                 self.django(run.guarding(self.executor))

@@ -1,9 +1,9 @@
 """``manage.py syzygyrebind``: ``syzygy target rebind`` over Django's connection."""
 
-from typing import Any
+from typing import Any, Optional
 
 from syzygy_client.management.repair import OperatorCommand
-from syzygy_client.recovery import Operator
+from syzygy_client.settings import RoundSettings
 
 
 class Command(OperatorCommand):
@@ -11,5 +11,5 @@ class Command(OperatorCommand):
         "Binds the configured target to this database, after the database was recreated or copied, or the target renamed. Ends all votes."
     )
 
-    def repair(self, operator: Operator, options: Any) -> None:
-        operator.rebind()
+    def repair(self, rounds: Optional[RoundSettings], options: Any) -> None:
+        self.operator(rounds, options).rebind()

@@ -1,11 +1,14 @@
 """``manage.py syzygyresolve``: ends the state in which ``migrate`` exits 84."""
 
-from typing import Any
+from typing import Any, Optional
 
 from django.core.management.base import CommandParser
+from django.db import connections
 
 from syzygy_client.management.repair import OperatorCommand
-from syzygy_client.recovery import FAILED, SUCCEEDED, Operator
+from syzygy_client.recovery import FAILED, SUCCEEDED
+from syzygy_client.settings import RoundSettings, without_target
+from syzygy_client.tenants.backend import add_schema_option, has_tenants
 
 
 class Command(OperatorCommand):
@@ -16,7 +19,12 @@ class Command(OperatorCommand):
         parser.add_argument(
             "--as", dest="verdict", choices=(SUCCEEDED, FAILED), help="succeeded: it is complete. failed: it may run again from its start."
         )
+        add_schema_option(parser, "The tenant in which it was interrupted.")
         super().add_arguments(parser)
 
-    def repair(self, operator: Operator, options: Any) -> None:
-        operator.resolve(options["migration"], options["verdict"])
+    def repair(self, rounds: Optional[RoundSettings], options: Any) -> None:
+        if has_tenants(connections[options["database"]]):
+            from syzygy_client.tenants.repairs import resolve
+
+            return resolve(rounds or without_target(), options, self.say)
+        self.operator(rounds, options).resolve(options["migration"], options["verdict"])

@@ -1,7 +1,8 @@
 """``manage.py syzygysplit``: writes the online steps of existing migrations."""
 
+from contextlib import nullcontext
 from importlib import invalidate_caches
-from typing import Any, List, Mapping
+from typing import Any, ContextManager, Iterable, List, Mapping
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -14,6 +15,7 @@ from syzygy_client.online.planning import supports_steps
 from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY
 from syzygy_client.rules import EXIT_PLAN
 from syzygy_client.stages.config import Key, is_third_party
+from syzygy_client.tenants.backend import add_schema_option, has_tenants
 from syzygy_client.text_files import NotUtf8
 
 
@@ -36,6 +38,7 @@ class Command(BaseCommand):
         )
         parser.add_argument("--flag", action="append", default=[], help="Pass a flag to syzygy split, as in --flag=--allow-triggers.")
         parser.add_argument("--syzygy", default="", metavar="PROGRAM", help="The syzygy program [$SYZYGY, or syzygy on the PATH].")
+        add_schema_option(parser, "The tenant that --inspect reads.")
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--stage", choices=(PRE_DEPLOY, POST_DEPLOY), default="", help="The stage of a change that needs a decision.")
         mode.add_argument("--remove", action="store_true", help="Delete the steps, so that the migration runs as written.")
@@ -50,14 +53,16 @@ class Command(BaseCommand):
         loader = MigrationLoader(None)
         for key in [_find(loader, label) for label in options["labels"]]:
             if options["abandon"]:
-                self.stdout.write(abandon(loader.graph.nodes[key], connection))
+                for line in _abandoning(loader.graph.nodes[key], connection, options):
+                    self.stdout.write(line)
                 continue
             invalidate_caches()  # the previous conversion may have added a migration
             flags = [*options["flag"], *(f"--reverse={assignment}" for assignment in options["reverse"])]
             conversion = Conversion(MigrationLoader(None), key, connection, options["syzygy"], flags, _command(key, options))
             try:
-                for line in conversion.remove() if options["remove"] else conversion.write(options["stage"], options["inspect"]):
-                    self.stdout.write(line)
+                with _inspected_schema(connection, key, options):
+                    for line in conversion.remove() if options["remove"] else conversion.write(options["stage"], options["inspect"]):
+                        self.stdout.write(line)
             except Refused as refusal:
                 raise CommandError(f"{'.'.join(key)} was left unchanged.\ndetail: {refusal}", returncode=EXIT_PLAN) from None
             except Failed as error:
@@ -68,11 +73,30 @@ class Command(BaseCommand):
                 self.stderr.write(f"warning: {text}")
 
 
+def _abandoning(migration: Any, connection: Any, options: Mapping[str, Any]) -> Iterable[str]:
+    if not has_tenants(connection):
+        return [abandon(migration, connection)]
+    if options["schema_name"]:
+        raise CommandError("--abandon covers all tenants; remove --schema", returncode=2)
+    from syzygy_client.tenants.repairs import abandon_everywhere
+
+    return abandon_everywhere(migration, connection)
+
+
+def _inspected_schema(connection: Any, key: Key, options: Mapping[str, Any]) -> ContextManager[None]:
+    if not (options["inspect"] and has_tenants(connection)):
+        return nullcontext()
+    from syzygy_client.tenants.repairs import inspecting
+
+    return inspecting(connection, key[0], options["schema_name"])
+
+
 def _command(key: Key, options: Mapping[str, Any]) -> List[str]:
     """This command for one migration, so that a fix can repeat it with a further answer."""
     words = ["manage.py", "syzygysplit", ".".join(key), *["--inspect"] * options["inspect"]]
     for name, default in (("database", DEFAULT_DB_ALIAS), ("syzygy", ""), ("stage", "")):
         words += [f"--{name}", options[name]] if options[name] != default else []
+    words += [f"--schema={options['schema_name']}"] if options.get("schema_name") else []
     words += [word for assignment in options["reverse"] for word in ("--reverse", assignment)]
     return [*words, *(f"--flag={flag}" for flag in options["flag"])]
 
