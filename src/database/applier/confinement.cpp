@@ -109,7 +109,7 @@ Result<migration::NamedObjects> Confinement::resolve(std::span<const migration::
   for (const migration::PlannedStep& step : steps) {
     for (std::size_t i = 0; i < step.analyses.size(); ++i) {
       for (const migration::NameUse& use : migration::name_uses(step.statements[i].text, step.analyses[i])) {
-        if (use.kind != migration::NameUse::Kind::kReference || !use.object.schema.empty())
+        if (use.kind != migration::NameUse::Kind::kReference || !use.object.schema.empty() || use.is_optional)
           names.insert(use.object.name);
       }
     }

@@ -1,11 +1,13 @@
 #include "migration/sql/name_uses.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "migration/sql/dynamic_sql.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/postgres_parser.h"
+#include "migration/sql/split_output.h"
 #include "migration/sql/tokens.h"
 
 namespace syzygy::migration {
@@ -110,10 +112,20 @@ void add_names_in_dynamic_sql(std::string_view code, std::vector<NameUse>& uses)
   }
 }
 
+// `split` replaces DROP ... IF EXISTS of an unknown object by a block that looks for it with COMMENT ON.
+std::optional<Lexeme> name_in_absence_guard(std::string_view statement) {
+  if (!is_split_block(statement)) return std::nullopt;
+  const TokenList tokens(Dialect::kPostgres, dollar_quoted_code(statement));
+  if (!tokens[0].is("BEGIN") || !tokens[1].is("COMMENT")) return std::nullopt;
+  const std::size_t name = tokens[5].is("ON") ? 6 : tokens[3].is("MATERIALIZED") ? 5 : 4;
+  return tokens.is_name(name) && tokens[name + 1].text != "." ? std::optional(tokens[name]) : std::nullopt;
+}
+
 // The tokens point into the statement.
 std::vector<Lexeme> optional_names(std::string_view statement) {
   const Lexeme keyword = Lexer(Dialect::kPostgres, statement).next_visible().value_or(Lexeme{});
   if (!keyword.is_any({"DO", "DROP", "ALTER"})) return {};
+  if (const auto name = name_in_absence_guard(statement)) return {*name};
   const TokenList tokens(Dialect::kPostgres, keyword.is("DO") ? dollar_quoted_code(statement) : statement);
   std::vector<Lexeme> names;
   const auto take = [&](std::size_t i) {
@@ -153,6 +165,10 @@ std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analy
     if (const auto* const routine = action.as<op::CreateRoutine>()) add_names_in_routine(*routine, uses);
     if (action.is<op::HiddenCode>()) add_names_in_dynamic_sql(code, uses);
   }
+  if (const auto name = name_in_absence_guard(statement)) {
+    for (const ObjectKind kind : {ObjectKind::kTable, ObjectKind::kType, ObjectKind::kFunction})
+      add_name_use(NameUse::Kind::kReference, {kind, "", name_of(Dialect::kPostgres, *name)}, uses);
+  }
   for (const Lexeme& name : optional_names(statement)) {
     for (NameUse& use : uses)
       use.is_optional |= use.object.schema.empty() && spells(Dialect::kPostgres, name, use.object.name);
@@ -160,6 +176,20 @@ std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analy
   for (const ObjectName& name : analysis.names) add_name_use(NameUse::Kind::kReference, name, uses);
   add_names_in_strings(code, uses);
   return uses;
+}
+
+bool searches_all_schemas(std::string_view statement, const Analysis& analysis) {
+  if (!analysis.is_block || is_split_block(statement) || std::ranges::all_of(analysis.actions, &Action::is<op::Select>))
+    return false;
+  bool searches = false;
+  for (const Lexeme& token : visible_tokens(Dialect::kPostgres, dollar_quoted_code(statement))) {
+    if (token.is_any({"CURRENT_SCHEMA", "REGCLASS", "REGTYPE", "TO_REGCLASS", "TO_REGTYPE"}) ||
+        token.text.ends_with("_is_visible"))
+      return false;
+    searches |= token.is_any({"INFORMATION_SCHEMA", "PG_CLASS", "PG_CONSTRAINT", "PG_ENUM", "PG_INDEXES", "PG_POLICIES",
+                              "PG_PROC", "PG_TABLES", "PG_TRIGGER", "PG_TYPE", "PG_VIEWS"});
+  }
+  return searches;
 }
 
 std::string with_optional_names_in(std::string_view schema, const std::set<std::string>& names,

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/escaping.h"
 #include "migration/source/order.h"
 #include "migration/source/shared_marker.h"
 #include "migration/source/step_identity.h"
@@ -86,8 +87,10 @@ std::optional<TenantBoundary::Crossing> TenantBoundary::of_qualified(const NameU
   const ObjectName& object = use.object;
   if (is_server_schema(object.schema)) return std::nullopt;
   const std::string unqualify = "write " + sql_name(object.name) + " without the schema";
-  const bool gets_migrations = object.schema == layout_.lead || layout_.tenants.contains(object.schema);
-  if (gets_migrations && is_in_every_tenant(object))
+  // Generators write `public` for the working schema, whichever schema leads.
+  const bool may_mean_own =
+      object.schema == "public" || object.schema == layout_.lead || layout_.tenants.contains(object.schema);
+  if (may_mean_own && is_in_every_tenant(object))
     return Crossing{"every tenant would use " + sql_name(object) + " instead of its own " + sql_name(object.name),
                     unqualify};
   if (use.kind == NameUse::Kind::kReference) return std::nullopt;
@@ -130,7 +133,7 @@ bool TenantBoundary::has(const std::string& schema, const ObjectName& object) co
 }
 
 bool TenantBoundary::is_in_every_tenant(const ObjectName& object) const {
-  if (layout_.listed_from.contains(object.name)) return false;
+  if (layout_.listed_from.contains(object.schema + "." + object.name)) return false;
   const auto found = catalog_.objects.find(object);
   if (found != catalog_.objects.end() && found->second == NamedObjects::Origin::kExtension) return false;
   if (layout_.own != layout_.lead || exists_.contains(placed_in("", object))) return has(layout_.own, object);
@@ -143,7 +146,7 @@ bool TenantBoundary::is_in_every_tenant(const ObjectName& object) const {
 bool TenantBoundary::is_only_in_lead(const NameUse& use, const Step& step) const {
   if (layout_.own != layout_.lead || layout_.lead != "public") return false;
   if (exists_.contains(use.object) || layout_.created.contains(use.object)) return false;
-  if (layout_.listed_from.contains(use.object.name)) return true;
+  if (layout_.listed_from.contains("public." + use.object.name)) return true;
   const bool tenants_may_be_ahead = step.stage != Stage::kPostDeploy || step.direction == Direction::kDown;
   if (use.kind == NameUse::Kind::kRemoval && tenants_may_be_ahead) return false;
   return catalog_.shows_tenants && !is_in_every_tenant(use.object);
@@ -155,6 +158,17 @@ void TenantBoundary::note(const NameUse& use) {
   // A function may have further overloads, and a temporary table may have hidden another.
   if (use.kind == NameUse::Kind::kRemoval && use.object.kind != ObjectKind::kFunction && use.object.schema.empty())
     exists_[use.object] = false;
+}
+
+std::vector<std::string> catalog_search_warnings(const PlannedStep& step) {
+  std::vector<std::string> warnings;
+  for (std::size_t i = 0; i < step.analyses.size(); ++i) {
+    if (!searches_all_schemas(step.statements[i].text, step.analyses[i])) continue;
+    warnings.push_back(sanitize_line(at(step.file, step.statements[i].place)) +
+                       ": this block searches the catalog, where it may find another tenant's object and skip its "
+                       "change. Compare the object's schema with current_schema()");
+  }
+  return warnings;
 }
 
 PlannedStep unplanned_step(const StepId& id, const Script& script) {
@@ -187,7 +201,8 @@ std::set<std::string> tables_read_by(std::string_view query) {
   const Analysis analysis = analyze_statement(Dialect::kPostgres, query);
   std::set<std::string> tables;
   for (const ObjectName& name : analysis.names) {
-    if (name.kind == ObjectKind::kTable) tables.insert(name.name);
+    if (name.kind == ObjectKind::kTable)
+      tables.insert((name.schema.empty() ? "public" : name.schema) + "." + name.name);
   }
   return tables;
 }

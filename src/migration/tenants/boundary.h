@@ -24,7 +24,7 @@ struct TenantLayout {
   std::string lead = {};
   std::string own = {};                    // in which the steps run
   std::set<std::string> tenants = {};      // the other schemas that get the migrations
-  std::set<std::string> listed_from = {};  // the tables that the query for the tenants reads; they are shared
+  std::set<std::string> listed_from = {};  // the shared tables that list the tenants: "public.customers"
   std::set<ObjectName> created = {};       // unqualified, by any migration; needed only for the lead
 };
 
@@ -64,6 +64,9 @@ class TenantBoundary {
   bool may_have_any_ = false;          // code has run that can create anything
   bool may_have_implicit_ = false;     // a statement has run that can create an index or sequence without naming it
 };
+
+// A warning for each block whose IF EXISTS (SELECT ...) may find the object of another tenant.
+std::vector<std::string> catalog_search_warnings(const PlannedStep& step);
 
 // The script's statements and analyses, for TenantBoundary. None if it cannot be read.
 PlannedStep unplanned_step(const StepId& id, const Script& script);

@@ -22,8 +22,10 @@ std::vector<CheckProblem> check_tenant_boundary(const Context& context,
   for (std::size_t i = 0; i < migrations.size(); ++i) {
     if (migrations[i].step > 1) continue;
     const migration::Migration& original = migration::original_of(migrations[i]);
-    auto crossing = boundary.crossed_by(migration::unplanned_step(original.id, original.up));
+    const migration::PlannedStep up = migration::unplanned_step(original.id, original.up);
+    auto crossing = boundary.crossed_by(up);
     if (!pending[i]) continue;
+    for (const std::string& warning : migration::catalog_search_warnings(up)) context.reporter.warn(warning);
     const Direction direction = crossing ? Direction::kUp : Direction::kDown;
     if (!crossing && original.down)
       crossing = migration::TenantBoundary(boundary).crossed_by(migration::unplanned_step(original.id, *original.down));

@@ -1,5 +1,6 @@
 #include "workflow/tenants/guards.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <span>
@@ -11,6 +12,7 @@
 #include "base/shell.h"
 #include "migration/source/step_identity.h"
 #include "workflow/tenants/lead.h"
+#include "workflow/tenants/tenant_claim.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -24,9 +26,9 @@ Result<HistoryOrigins> read_history_origins(const Context& tenant) {
     HistoryOrigins origins;
     if (SYZYGY_TRY(session->ledger().version()) == 0) return origins;
     const auto rows = SYZYGY_TRY(session->db().query(
-        "select distinct on (application) application, round ~ '^(local-)?tenant-' from " +
-        session->db().table("history") + " where direction = 'up' and reverted_by is null order by application, seq"));
-    for (const db::Row& row : rows) origins[row[0]] = row[1] == "t";
+        "select distinct on (application) application, round from " + session->db().table("history") +
+        " where direction = 'up' and reverted_by is null order by application, seq"));
+    for (const db::Row& row : rows) origins[row[0]] = row[1].contains(kTenantRoundTag);
     return origins;
   });
 }
@@ -66,6 +68,12 @@ Result<void> confine_steps(const Context& context, const TenantList& list, Migra
     if (migration::may_use_shared(file, direction, config.allow_shared))
       exempt.insert(migration::migration_id(file.id));
   }
+  const bool is_sign_up = !is_lead && !config.lead->tenant.empty();
+  if (is_lead || is_sign_up) {
+    for (const migration::PlannedStep& step : steps) {
+      for (const std::string& warning : migration::catalog_search_warnings(step)) context.reporter.warn(warning);
+    }
+  }
   if (is_lead) layout.created = migration::created_by(migrations.directory());
   return confinement->admit(std::move(layout), std::move(exempt), steps);
 }
@@ -99,6 +107,12 @@ Result<void> confine_plan(const Context& context, const TenantList& list, Migrat
 }
 
 Result<void> confine_undo(const Context& context, const TenantList& list, Migrations& migrations) {
+  const auto is_visited = [&](const Tenant& tenant) {
+    return tenant.name == context.config.tenant && !tenant.unusable;
+  };
+  if (context.config.lead != nullptr && std::ranges::none_of(list.tenants, is_visited))
+    return failure(ErrorCode::kFailedPrecondition, "TENANTS_CHANGED",
+                   "it was added while this command ran; rerun the command");
   return confine_steps(context, list, migrations, Direction::kDown, {});
 }
 

@@ -13,7 +13,7 @@ Attempt<TenantClaim> claim_tenant(const Context& tenant, applier::Target& target
                                   applier::BlockedPolicy policy, const std::stop_token& stop) {
   applier::ClaimRequest request;
   request.incarnation = random_incarnation();
-  request.round = RoundId{std::string(tenant.config.local ? history::kLocalRoundPrefix : "") + "tenant-" +
+  request.round = RoundId{std::string(tenant.config.local ? history::kLocalRoundPrefix : "") + kTenantRoundTag +
                           request.incarnation.value};
   request.policy = policy;
   request.wait_max = database_wait_limit(tenant.config);

@@ -11,6 +11,9 @@
 
 namespace syzygy::workflow {
 
+// Part of the round of every such claim. It is stored, so never change it.
+inline constexpr const char* kTenantRoundTag = "tenant-";
+
 struct TenantClaim {
   history::RunInfo run;  // only its round, token and incarnation are set
   history::Snapshot snapshot;

@@ -83,6 +83,13 @@ class Boundary(FleetTest):
                     self.ends(65, self.ship(fleet, sql, POST), "0002_change.sql:3", "-- syzygy:allow-shared")
             self.assert_untouched(fleet, lead)
 
+    def test_a_namesake_in_public_is_shared_only_if_it_lists_the_tenants(self):
+        fleet = self.deployed(LEAD, OWN + "CREATE TABLE tenants (id int PRIMARY KEY);")
+        fleet.sql(LEAD, "CREATE TABLE public.users (id int PRIMARY KEY)")
+        self.ends(65, self.ship(fleet, DRIZZLE_KEY), "instead of its own users")
+        self.ends(65, self.ship(fleet, f"CREATE TABLE notes (id int REFERENCES {LEAD}.tenants)"), "instead of its own tenants")
+        self.ends(0, self.ship(fleet, "DO $$ BEGIN CREATE TABLE notes (id int REFERENCES public.tenants); END $$"))
+
     def test_the_server_rolls_back_what_no_name_shows(self):
         fleet = self.deployed("public")
         fleet.sql(LEAD, "CREATE VIEW public.report AS SELECT email FROM acme.users UNION SELECT email FROM birch.users")
@@ -133,13 +140,12 @@ class Boundary(FleetTest):
 
     def test_tenants_share_a_session_but_nothing_in_it(self):
         fleet = self.deployed(LEAD)
-        self.ends(0, self.ship(fleet, "PREPARE once AS SELECT 1; ALTER TABLE users ADD pid int DEFAULT pg_backend_pid()"))
+        self.ends(0, self.ship(fleet, "PREPARE once AS SELECT 1; ALTER TABLE users ADD pid int DEFAULT pg_catalog.pg_backend_pid()"))
         self.assertEqual(fleet.sql("acme", "SELECT pid FROM users"), fleet.sql("birch", "SELECT pid FROM users"))
         body = "DECLARE usual mood := 'calm'; BEGIN RETURN pg_typeof(usual) = to_regtype('mood'); END"
         fleet.sql(LEAD, f"CREATE FUNCTION public.has_own_type() RETURNS bool LANGUAGE plpgsql AS $${body}$$")
-        fleet.release("v3", "v2", m0003_call=PRE + "INSERT INTO users VALUES (2, public.has_own_type());")
+        fleet.release("v3", "v2", m0003_call=PRE + "ALTER TABLE users ADD CHECK (public.has_own_type());")
         self.ends(0, fleet.run("v3", "migrate", "--pre-deploy"))
-        self.assertEqual(fleet.sql("birch", "SELECT email FROM users WHERE id = 2"), [("true",)])
 
     def test_each_tenant_has_its_own_table_of_another_tool(self):
         fleet = self.fleet("acme")
@@ -189,6 +195,9 @@ class Boundary(FleetTest):
         self.ends(0, check("-- syzygy:allow-shared\n" + DRIZZLE_KEY))
         self.ends(0, check(DRIZZLE_KEY, "SELECT name, shard FROM public.tenants"), "will refuse")
         self.ends(0, check(DRIZZLE_KEY, None))
+        block = "DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_tables WHERE tablename = 'tags'{}) THEN CREATE TABLE tags (); END IF; END $$;"
+        self.ends(0, check(block.format("")), "searches the catalog")
+        self.assertNotIn("searches the catalog", check(block.format(" AND schemaname = current_schema()")).err)
 
 
 class NewLead(FleetTest):

@@ -13,9 +13,10 @@ CREATE TABLE tags (name text);
 INSERT INTO users (fax) VALUES (current_schema());
 """
 CHANGES = {
-    "m0002_key": "ALTER TABLE notes ALTER user_id TYPE bigint;",
-    "m0003_mood": "ALTER TABLE users RENAME mood TO temper;",
-    "m0004_tags": "ALTER TABLE tags RENAME TO labels;",
+    "m0002_size": "DROP TYPE IF EXISTS size; CREATE TYPE size AS ENUM ('small');",
+    "m0003_key": "ALTER TABLE notes ALTER user_id TYPE bigint;",
+    "m0004_mood": "ALTER TABLE users RENAME mood TO temper;",
+    "m0005_tags": "ALTER TABLE tags RENAME TO labels;",
 }
 DEFINITIONS = """
 SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = current_schema()::regnamespace
@@ -35,9 +36,9 @@ class GeneratedSql(FleetTest):
         with (fleet.checkout("v1") / "syzygy.toml").open("a") as settings:
             settings.write('[lint.severity]\nprepared-result-type = "off"\n')
         self.ends(0, fleet.run("v1", "migrate", "--pre-deploy"))
-        fleet.release("v2", "v1", **CHANGES, m0005_fax="ALTER TABLE users DROP fax;")
+        fleet.release("v2", "v1", **CHANGES, m0006_fax="ALTER TABLE users DROP fax;")
         for name in CHANGES:
-            answers = ["--bridge-renames", "--stage", "pre_deploy"] if name == "m0004_tags" else []
+            answers = ["--bridge-renames", "--stage", "pre_deploy"] if name == "m0005_tags" else []
             self.ends(0, fleet.run("v2", "split", f"migrations/{name[1:]}.sql", "--database", database, *answers))
         self.ends(0, fleet.run("v2", "migrate", "--pre-deploy"))
 

@@ -55,12 +55,12 @@ from locked, lateral (
   lateral (select tableoid, oid, nspname from pg_catalog.pg_namespace where oid = o.schema offset 0) n
 where {outside})sql";
 
-// $2: the schemas of the lead and the tenants. $3: the tables that are known to be shared. $4: the hint.
+// $2: public, and the schemas of the lead and the tenants. $3: the tables that are known to be shared. $4: the hint.
 constexpr std::string_view kConfinementCheck = R"sql(
 declare
   own oid := (select oid from pg_catalog.pg_namespace where nspname = $1);
   peers name[] := $2;
-  shared name[] := $3;
+  shared text[] := $3;
   touched oid[] := array(select distinct relation from pg_catalog.pg_lock_status()
     where pid = pg_catalog.pg_backend_pid() and locktype = 'relation' and mode <> 'AccessShareLock');
   written oid[] := array(select id from pg_catalog.unnest(touched) id where pg_catalog.pg_stat_get_xact_tuples_inserted(id)
@@ -81,7 +81,7 @@ begin
     from pg_catalog.pg_class o,
       lateral (select tableoid, oid, nspname from pg_catalog.pg_namespace where oid = o.relnamespace offset 0) n
     where o.oid = any (written) and {outside} and (
-      (n.nspname = any (peers) and o.relname <> all (shared)
+      (n.nspname = any (peers) and n.nspname || '.' || o.relname <> all (shared)
         and exists (select from pg_catalog.pg_class where relname = o.relname and relnamespace = own offset 0))
       or not exists (select from pg_catalog.pg_event_trigger where evtenabled <> 'D' and evtname !~ '^syzygy'
           and pg_catalog.pg_stat_get_xact_tuples_updated(o.oid) + pg_catalog.pg_stat_get_xact_tuples_deleted(o.oid) = 0
@@ -109,7 +109,7 @@ begin
         offset 0) twin (schema, name),
       lateral (select nspname from pg_catalog.pg_namespace where oid = twin.schema offset 0) n
     where c.oid = any (touched) and c.relnamespace = own and twin.schema <> own and n.nspname = any (peers)
-      and twin.name <> all (shared);
+      and n.nspname || '.' || twin.name <> all (shared);
   end if;
 
   if crossing is not null then
@@ -130,6 +130,7 @@ std::string array_of_names(const std::set<std::string>& names) {
 std::string array_of_peers(const migration::TenantLayout& layout) {
   std::set<std::string> schemas = layout.tenants;
   schemas.insert(layout.lead);
+  schemas.emplace("public");
   return array_of_names(schemas);
 }
 
@@ -147,7 +148,8 @@ Sql<migration::NamedObjects> PostgresConfining::find(const std::set<std::string>
   std::vector<Query> queries{
       {"set local jit = off"},
       {"select pg_catalog.unnest(pg_catalog.current_schemas(false))"},
-      {kObjectsByName, {array_of_names(names), is_lead ? array_of_peers(layout) : array_of_names({layout.lead})}}};
+      {kObjectsByName,
+       {array_of_names(names), is_lead ? array_of_peers(layout) : array_of_names({layout.lead, "public"})}}};
   if (is_lead) queries.push_back({kAnySchemaIsOccupied, {array_of_names(layout.tenants)}});
   queries.push_back({"rollback"});
   SYZYGY_TRY(db_.begin_read());
