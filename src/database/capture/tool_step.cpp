@@ -207,10 +207,11 @@ class AddressCheck {
 }  // namespace
 
 Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::TargetOptions& options,
-                          const db::ToolRun& run) {
+                          const db::ToolRun& run, const std::string& tool_url) {
   auto address = SYZYGY_TRY(db::read_postgres_url(url, options.connect_timeout));
   address.password_command = options.password_command;
-  const auto environment = SYZYGY_TRY(target_environment(url, address, run, options.quit));
+  const auto environment =
+      SYZYGY_TRY(target_environment(tool_url.empty() ? url : tool_url, address, run, options.quit));
   SYZYGY_TRY(AddressCheck(tool, address, environment, options, run).run());
   const auto ended = SYZYGY_TRY(call_tool(tool, {tool.run_to, environment, run.id, true},
                                           [&] { return db::pause(kToolPollInterval, {}) && run.may_continue(); }));

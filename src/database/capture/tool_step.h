@@ -15,8 +15,9 @@
 
 namespace syzygy::capture {
 
+// `tool_url` replaces `url` in DATABASE_URL, unless it is empty. The settings of `url` are in PGOPTIONS in any case.
 // Errors: those of connecting; TOOL_OTHER_DATABASE, TOOL_NOT_STARTED, STOPPED.
 Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::TargetOptions& options,
-                          const db::ToolRun& run);
+                          const db::ToolRun& run, const std::string& tool_url = "");
 
 }  // namespace syzygy::capture

@@ -199,11 +199,15 @@ class TenantLister {
     return shard;
   }
 
-  [[nodiscard]] std::string application_of(const Tenant& tenant) const {
+  [[nodiscard]] std::string application_of(const Tenant& tenant, const DatabaseSchemas& database) const {
     const std::string& of_lead = lead_.config.application;
     if (tenant.schema == lead_schema_) return of_lead;
-    // A tenant that is called "default" must not share the lead's history.
-    return tenant.schema == of_lead ? "tenant://" + tenant.schema : tenant.schema;
+    // A tenant that is called like the lead's application, or like any other, must not share its history.
+    const std::string substitute = "tenant://" + tenant.schema;
+    const auto& schemas = database.schema_by_application;
+    const bool is_taken =
+        tenant.schema == of_lead || (schemas.contains(tenant.schema) && schemas.at(tenant.schema) != tenant.schema);
+    return is_taken || schemas.contains(substitute) ? substitute : tenant.schema;
   }
 
   // Completes the tenant, and returns the identity of its database.
@@ -225,7 +229,7 @@ class TenantLister {
       search_path.insert(search_path.begin() + 1, lead_schema_);
     tenant.url = url_with_search_path(shard->url, search_path);
     tenant.password_command = shard->password_command;
-    tenant.application = application_of(tenant);
+    tenant.application = application_of(tenant, shard->database);
     return shard->database.identity;
   }
 

@@ -26,6 +26,14 @@ Result<DatabaseSchemas> read_database_schemas(db::Driver& database) {
   const db::Row& server = found->front().front();
   DatabaseSchemas result{server[0], server[1] + " " + server[0], {}};
   for (const db::Row& row : found->back()) result.schemas.insert(row[0]);
+
+  const auto own_tables = database.find_own_tables(false);
+  if (!own_tables) return std::unexpected(db::to_error(own_tables.error(), database, "find the histories"));
+  if (!own_tables->schema || !own_tables->readable) return result;
+  const auto recorded = database.query("select application, detail from " + database.table("audit") +
+                                       " where what = 'schema' order by seq");
+  if (!recorded) return std::unexpected(db::to_error(recorded.error(), database, "read the histories"));
+  for (const db::Row& row : *recorded) result.schema_by_application[row[0]] = row[1];
   return result;
 }
 

@@ -1,6 +1,7 @@
 // tenant_query.h - what list_tenants() reads from the lead and from each shard. Each call opens its own connection.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@ struct DatabaseSchemas {
   std::string name;
   std::string identity;           // equal if two URLs lead to the same database; differs for a physical clone
   std::set<std::string> schemas;  // that the role may use
+  std::map<std::string, std::string> schema_by_application = {};  // as their histories record it
 };
 
 struct TenantRows {

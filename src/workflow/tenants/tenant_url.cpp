@@ -64,6 +64,8 @@ std::string url_with_search_path(std::string_view url, const std::vector<std::st
   return url_with_parameter(url, "search_path", join_text(schemas, ",", db::quoted_identifier));
 }
 
+std::string url_without_search_path(std::string_view url) { return split_url_without(url, "search_path").text(); }
+
 std::string url_with_database(std::string_view url, std::string_view database) {
   SplitUrl parts = split_url_without(url, "dbname");
   parts.path = "/" + percent_encoded(database);

@@ -12,6 +12,7 @@ namespace syzygy::workflow {
 // Replaces the parameter in every spelling that read_postgres() knows.
 std::string url_with_parameter(std::string_view url, std::string_view name, std::string_view value);
 std::string url_with_search_path(std::string_view url, const std::vector<std::string>& schemas);
+std::string url_without_search_path(std::string_view url);
 std::string url_with_database(std::string_view url, std::string_view database);
 
 // "EU_2" for the database "eu-2", as in SYZYGY_SHARD_EU_2.

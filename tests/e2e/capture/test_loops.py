@@ -32,6 +32,18 @@ class Loops(AlembicTest):
         for arguments in (["add", "."], ["commit", "-m", "release"], ["branch", "-f", "main"]):
             self.git(project, *arguments)
 
+    def test_a_loop_runs_once_in_each_tenant(self) -> None:
+        project, database = self.applied()
+        project.configure("tenants = \"SELECT 'acme'\"")
+        sql(database, "CREATE SCHEMA acme")
+        self.ends(0, project.syzygy("migrate", "--local", database=database))
+        sql(database, "INSERT INTO acme.accounts (id, balance) VALUES (1, 1); UPDATE accounts SET balance = 5")
+        project.write(2, "double", LOOP.replace("parent_id = 1, ", ""))
+        self.capture(project)
+        mark(project.files("*double.sql")[0], "pre_deploy")
+        self.ends(0, project.syzygy("migrate", "--local", database=database))
+        self.assertEqual(sql(database, "SELECT DISTINCT a.balance, b.balance FROM acme.accounts a, accounts b"), [(2, 10)])
+
     def test_a_loop_passes_pending_steps_beside_a_writer_and_its_source_is_not_dropped_unasked(self) -> None:
         project, database = self.applied()
         sql(database, ACCOUNTS)

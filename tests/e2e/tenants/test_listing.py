@@ -42,12 +42,16 @@ class ListingTest(FleetTest):
             self.assertEqual(fleet.sql(name, "TABLE seen"), [(database.name, [name])])
         self.ends(0, fleet.run("v1", "list", "--tenant", names[1]), "1 applied")
 
-    def test_a_tenant_can_take_the_applications_name(self) -> None:
+    def test_a_tenant_can_take_an_applications_name(self) -> None:
         fleet = self.project()
         fleet.configure("v1", application="shop")
         self.ends(0, fleet.run("v1", "migrate", "--pre-deploy"))
+        shared = ("--tenants", "", "--app", "shared", "--target", f"{fleet.site.target}-shared", "--database", fleet.home.url)
+        self.ends(0, fleet.run("v1", "migrate", "--pre-deploy", *shared))
         fleet.add_tenant("shop")
-        self.ends(0, fleet.run("v1", "list"), "the lead: 1 applied", "0 applied, 1 pending")
+        fleet.add_tenant("shared")
+        self.ends(0, fleet.run("v1", "migrate", "--pre-deploy"))
+        self.assertEqual(fleet.having("fax"), [LEAD, "shop", "shared"])
 
     def test_a_bad_row_fails_alone(self) -> None:
         fleet = self.project("acme", "a" * 63)
