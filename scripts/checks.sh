@@ -28,6 +28,7 @@ sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
 fleet         | -          | simulated weeks of releases against the release gate (SYZYGY_FLEET_WEEKS, 10000)
 team          | -          | a team that releases with the jobs of deploy/ci, and follows every message (SYZYGY_TEAM_RELEASES, 200)
 steps         | -          | teams with steps files among rebases, corrections, squashes, restores, kills and goose (SYZYGY_STEPS_TEAMS, 60)
+tenants       | newest     | releases to tenants on two servers among kills, rollbacks and sign-ups, against a ledger (SYZYGY_TENANT_FLEETS, 20)
 split         | both       | syzygy split against the original migration (SYZYGY_SPLIT_CASES, 5000)
 pgbouncer     | both       | renames and type changes behind a PgBouncer that keeps prepared statements
 advice        | newest     | each command, flag and marker that check and split print, followed to a release
@@ -44,6 +45,7 @@ capture       | both       | syzygy capture against Alembic, Rails, Knex and Typ
 frameworks    | -          | every recipe with running applications of real frameworks, with and without Syzygy (SYZYGY_FRAMEWORKS)
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
 django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
+django-tenants | -         | releases of a django-tenants project beside running code, with faults and sign-ups
 django-undo   | -          | the restore of RunPython and ForEachRow beside writers, after a kill at every point
 mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB
 compare       | -          | the statements about other tools in docs/comparison.md
@@ -151,7 +153,7 @@ check_upgrade() {
   done
   in_venv -m tests.e2e.upgrade "${directories[@]}" ${sample:+--store postgresql}
   build_released 7c75d4c
-  SYZYGY_RELEASED_ROLLBACKS=build/released/7c75d4c in_venv -m unittest -v tests.e2e.upgrade.rollbacks
+  SYZYGY_RELEASED_ROLLBACKS=build/released/7c75d4c in_venv -m unittest -v tests.e2e.upgrade.rollbacks tests.e2e.upgrade.tenants
   [ -z "$sample" ] || return 0
   git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
   SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
@@ -208,6 +210,11 @@ check_steps() {
   install_packages tools
   prepare_programs
   in_venv -m tests.e2e.steps_oracle --teams "${SYZYGY_STEPS_TEAMS:-$(size 60 2)}" --seed "$SYZYGY_SEED"
+}
+
+check_tenants() {
+  prepare_programs
+  in_venv -m tests.e2e.tenant_oracle --fleets "${SYZYGY_TENANT_FLEETS:-$(size 20 1)}" --seed "$SYZYGY_SEED" ${sample:+--tenants 3}
 }
 
 check_split() {
@@ -326,6 +333,12 @@ check_django() {
 check_django_apps() {
   prepare_programs
   in_venv -m unittest -v tests.e2e.django_packages.test_upgrades ${sample:+-k test_axes -k test_taggit}
+}
+
+check_django_tenants() {
+  prepare_programs
+  SYZYGY_TENANT_RELEASES=$(size 3 1) SYZYGY_TEST_TENANTS=$(size 12 2) in_venv -m unittest -v tests.e2e.django.test_tenants_oracle \
+    tests.e2e.django_packages.test_tenants
 }
 
 check_django_undo() {
