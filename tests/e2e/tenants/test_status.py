@@ -130,6 +130,12 @@ class Runs(FleetTest):
         self.follow_status(fleet, "Action required", "1 of 3 tenants is behind", "1 failed: birch.")
         self.assertEqual(fleet.having("fax"), [])
 
+    def test_a_relisted_tenant_is_shown_although_pre_deploy_leaves_it(self):
+        fleet = self.deployed(m0002_fax=DROP_FAX)
+        self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed", "--tenants", "VALUES ('acme'), ('cedar')"))
+        self.ends(0, fleet.run("v2", "migrate", "--pre-deploy"))
+        self.follow_status(fleet, "Action required", "1 of 3 tenants is behind at 0002")
+
     def test_a_killed_applier_leaves_its_count(self):
         fleet = self.deployed(m0002_phone=ADD_PHONE)
         with fleet.connect("acme") as connection, connection.transaction():
