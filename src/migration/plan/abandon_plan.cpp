@@ -156,7 +156,11 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   std::vector<AppliedStep> steps = applied;
   std::erase_if(steps, [&](const AppliedStep& row) { return !same_id(migration_id(row.id), migration->id); });
   const bool ran_in_steps = !steps.empty() && read_step_checksum(steps.front().content).has_value();
-  if (abandonment.by_hand ? !ran_in_steps : whole_migrations(migrations, steps).half_finished.empty()) {
+  // A run that has failed in another tenant may have completed the migration in this one.
+  const auto is_pre_deploy = [](const AppliedStep& row) { return row.stage == Stage::kPreDeploy; };
+  const bool is_unreleased = abandonment.lead_lacks_it && std::ranges::all_of(steps, is_pre_deploy);
+  if (abandonment.by_hand || is_unreleased ? !ran_in_steps
+                                           : whole_migrations(migrations, steps).half_finished.empty()) {
     return planning::refuse(
         "NOT_HALF_FINISHED",
         "migration " + migration->id.value +
@@ -167,7 +171,7 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
   Abandonment resolved = abandonment;
   if (request.dialect == Dialect::kPostgres) add_schemas(migrations, *migration, steps, resolved.undos);
   const auto undo = SYZYGY_TRY(undo_of_steps(*migration, steps, resolved, request.command_flags));
-  if (!abandonment.by_hand && !abandonment.ignore_gate && may_be_needed(migrations, steps, undo)) {
+  if (!abandonment.by_hand && !abandonment.ignore_gate && !is_unreleased && may_be_needed(migrations, steps, undo)) {
     return planning::refuse(
         "ABANDON_IN_USE",
         "the pre-deploy steps of migration " + migration->id.value +

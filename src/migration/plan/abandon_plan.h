@@ -21,6 +21,7 @@ struct Abandonment {
   bool ignore_gate = false;   // no release that has the migration is running
   bool by_hand = false;       // an operator has undone the steps, however many were applied; only the history changes
   std::vector<StepId> building = {};  // those of `begun` that were interrupted, and may have completed their index
+  bool lead_lacks_it = false;         // for a tenant, where no permitted release can then need its pre-deploy steps
 };
 
 // Errors: STEP_UNKNOWN, NOT_HALF_FINISHED, CANNOT_ABANDON (metadata "obstacle"), ABANDON_IN_USE.

@@ -23,6 +23,7 @@
 #include "workflow/pending/pending_java.h"
 #include "workflow/pending/release_verdict.h"
 #include "workflow/pending/steps_checks.h"
+#include "workflow/tenants/tenant_url.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/suggested_command.h"
 
@@ -77,8 +78,10 @@ Result<void> add_captured_tool(const Config& config, const std::vector<migration
                                db::TargetOptions& options) {
   options.captured_table = SYZYGY_TRY(history::captured_table_of(directory));
   if (!options.captured_table) return {};
-  options.run_tool = [tool = config.tool, url = config.database, options](const db::ToolRun& run) {
-    return capture::run_tool_step(tool, url, options, run);
+  const bool has_tenants = config.lead || !config.tenants.empty();
+  options.run_tool = [tool = config.tool, url = config.database, options, has_tenants](const db::ToolRun& run) {
+    // libpq rejects the parameter that selects a tenant.
+    return capture::run_tool_step(tool, url, options, run, has_tenants ? url_without_search_path(url) : "");
   };
   return {};
 }
@@ -134,6 +137,17 @@ void identify_like_lead(std::vector<migration::Migration>& directory,
     file.id = found->second->id;
     file.up.content = found->second->up.content;
   }
+}
+
+// The usual advice would delete the history of every tenant.
+std::string emptied_among_tenants(bool is_tenant, const migration::CommandFlags& flags) {
+  const std::string text = " history lists applied migrations, but its schema has no tables. ";
+  // A lead that started again would permit releases that its tenants have left behind.
+  if (!is_tenant) return "the lead's" + text + "Restore them, or make one of its tenants the lead.";
+  return "its" + text +
+         "If they were dropped by mistake, restore them. If this is a new tenant with the name of a deleted one, "
+         "run: " +
+         migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", "zero"});
 }
 
 }  // namespace
@@ -196,6 +210,7 @@ Result<void> Migrations::connect(const Context& context, const migration::Projec
   request_ = plan_request(config);
   request_.quit = context.quit;
   local_ = config.local;
+  is_tenant_ = config.lead != nullptr;
   may_lead_ = !config.tenants.empty() || config.rehearse;
   format_ = project.format;
   options_ = target_options(context, reach);
@@ -266,7 +281,6 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   auto plan = migration::make_plan(directory_, applied, request);
   if (!plan) plan.error() = with_verdicts_advice(std::move(plan.error()), directory_, applied, request);
   if (!plan) plan.error() = with_way_out(std::move(plan.error()), snapshot, flags);
-  corrected_ = !migration::harmless_corrections(directory_, history::applied_steps(snapshot)).empty();
   if (plan) SYZYGY_TRY(default_schema_.check(*plan));
   if (plan) {
     for (const migration::PlannedStep& one : plan->steps) {
@@ -386,9 +400,14 @@ Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
   if (auto refusal = applier::refuses_other_name(target_->describe(), options_, snapshot.target)) {
     return std::unexpected(*refusal);
   }
-  if (auto refusal = refuses_other_schema(snapshot)) return std::unexpected(*refusal);
+  const auto refuse_schema = [&](Error refusal) {
+    if (refusal.reason == "SCHEMA_EMPTIED" && (is_tenant_ || files_ != nullptr || leads_tenants_))
+      refusal.message = emptied_among_tenants(is_tenant_, options_.command_flags);
+    return std::unexpected(std::move(refusal));
+  };
+  if (auto refusal = refuses_other_schema(snapshot)) return refuse_schema(*refusal);
   if (auto refusal = applier::refuses_emptied_schema(target_->describe(), options_, snapshot, directory_))
-    return std::unexpected(*refusal);
+    return refuse_schema(*refusal);
   SYZYGY_TRY(migration::check_not_squashed(directory_, history::applied_steps(snapshot)));
   if (auto refusal = applier::refuses_unadopted(snapshot, known(), options_.command_flags))
     return std::unexpected(*refusal);

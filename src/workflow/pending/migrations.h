@@ -146,11 +146,12 @@ class Migrations {
   Followers* followers_ = nullptr;
   bool may_lead_ = false;       // the settings account for any tenants
   bool leads_tenants_ = false;  // as in the last snapshot
+  bool is_tenant_ = false;
   SeenBackfills seen_;
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read
   bool local_ = false;
-  bool corrected_ = false;          // the last plan met a harmless correction
+  bool corrected_ = false;          // the last snapshot had a harmless correction
   bool tables_unrecorded_ = false;  // as in the last snapshot
 };
 

@@ -84,9 +84,12 @@ Fleet::Due Fleet::assess(std::size_t index, const Standing& standing) const {
             false};
   }
   const bool has_other_target = !surveyed.target.empty() && !config.local && surveyed.target != target_name();
-  const bool is_urgent = standing.lacks_pre_deploy || standing.has_other_text || standing.lacks_record ||
-                         surveyed.may_be_restored || has_other_target;
-  return {index, is_urgent || standing.lacks.has_value(), !is_urgent};
+  const auto is_reverted_in_lead = [&](const StepId& id) { return lead_.has_reverted(id); };
+  const bool has_missed_revert =
+      config.pre_deploy && std::ranges::any_of(standing.surplus_post_deploy, is_reverted_in_lead);
+  const bool is_urgent = has_missed_revert || standing.lacks_pre_deploy || standing.has_other_text ||
+                         standing.lacks_record || surveyed.may_be_restored || has_other_target;
+  return {index, is_urgent || standing.lacks.has_value(), !is_urgent, standing.has_other_text};
 }
 
 Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
@@ -123,6 +126,7 @@ Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
     const bool must_revoke = surveyed.has_open_claim && (pass.run != nullptr || !config.revert_to.empty());
     if (must_revoke || (tenant.is_behind && !(tenant.can_wait && leaves_post_deploy))) due.push_back(tenant);
   }
+  std::ranges::sort(due, {}, [](const Due& tenant) { return std::pair(!tenant.has_other_text, tenant.index); });
   return due;
 }
 
@@ -147,7 +151,7 @@ Attempt<void> Fleet::level(const Pass& pass) {
   if (!due.empty() && !is_sign_up()) SYZYGY_TRY(lock.take(context_, pass.stop));
   if (lock.has_waited() && !pass.stop.stop_requested()) due = SYZYGY_TRY(find_due(pass));
   if (!due.empty()) return visit_all(pass, due);
-  if (outcome_.behind == 0) report_activity();
+  report_activity(outcome_.behind > 0);
   return {};
 }
 
@@ -172,9 +176,12 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
                                                 : "the lead's steps");
   const std::size_t steps_before = outcome_.steps_done;
   std::vector<FailedTenant> failed;
+  bool is_text_refused = false;
   Attempt<void> ended;
   for (const Due& tenant : due) {
     if (!gate && tenant.can_wait) continue;
+    // Otherwise neither the earlier text nor the edited one would suit all tenants.
+    if (is_text_refused && !tenant.has_other_text) break;
     const std::string& name = census_.list.tenants[tenant.index].name;
     report_activity();
     log.begin_tenant(name, outcome_.total - outcome_.behind, outcome_.total);
@@ -186,6 +193,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     ended = pass.stop.stop_requested() ? interruption() : from_plan(lead_.refresh(pass.run));
     if (!ended) break;
     if (!tenant.is_behind) ++outcome_.behind;
+    is_text_refused |= tenant.has_other_text && pass.next != nullptr;
     outcome_.failed.push_back(name);
     failed.push_back({name, visited.error()});
   }
@@ -263,7 +271,7 @@ void Fleet::warn_of_surplus() const {
       ". If a run has failed or was interrupted, rerun it. The release gate judges only by the lead.");
 }
 
-void Fleet::report_activity() {
+void Fleet::report_activity(bool is_left_to_post_deploy) {
   if (!activity_) return;
   activity::Tenants tenants;
   tenants.total = static_cast<std::uint32_t>(outcome_.total);
@@ -271,7 +279,7 @@ void Fleet::report_activity() {
   tenants.failed = static_cast<std::uint32_t>(outcome_.failed.size());
   tenants.failed_names = outcome_.failed;
   tenants.step = step_;
-  tenants.work = tenants_work_of(context_.config);
+  tenants.work = is_left_to_post_deploy ? activity::Tenants::Work::kPostDeploy : tenants_work_of(context_.config);
   activity_->tenants(std::move(tenants));
 }
 

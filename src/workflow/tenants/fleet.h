@@ -58,6 +58,7 @@ class Fleet final : public Followers {
     std::size_t index = 0;  // in the census
     bool is_behind = false;
     bool can_wait = false;  // it lacks only post-deploy steps, so every release that the lead permits runs there
+    bool has_other_text = false;
   };
 
   [[nodiscard]] bool is_sign_up() const { return !context_.config.tenant.empty(); }
@@ -69,7 +70,7 @@ class Fleet final : public Followers {
   Attempt<void> visit(Follower& follower, PassLog& log, std::size_t index);
   Attempt<void> check_pause();
   [[nodiscard]] std::unexpected<Failure> interruption() const;
-  void report_activity();
+  void report_activity(bool is_left_to_post_deploy = false);
 
   const Context& context_;
   const MigrateOptions& args_;

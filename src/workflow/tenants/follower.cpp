@@ -6,6 +6,8 @@
 
 #include "applier/compare.h"
 #include "base/kill_point.h"
+#include "migration/source/step_identity.h"
+#include "migration/sql/builtins.h"
 #include "migration/sql/split_output.h"
 #include "workflow/pending/local_database.h"
 #include "workflow/run/direct.h"
@@ -44,15 +46,25 @@ void await_other_follower(Migrations& migrations, Duration patience, const std::
   }
 }
 
-// The usual advice would delete the history of every tenant.
-Result<void> accept_tenant_history(const Config& config, Migrations& migrations, const history::Snapshot& snapshot) {
-  auto accepted = migrations.accept_history(snapshot);
-  if (accepted || accepted.error().reason != "SCHEMA_EMPTIED") return accepted;
-  accepted.error().message =
-      "its history lists applied migrations, but its schema has no tables. If they were dropped by mistake, restore "
-      "them. If this is a new tenant with the name of a deleted one, run: " +
-      migration::suggest(migration::suggested::kHistoryAdopt, command_flags(config), {"--at", "zero"});
-  return accepted;
+// A tenant that was unlisted or dumped during a rollback still lacks what the release that the lead permits needs.
+Attempt<void> check_no_missed_revert(const Config& config, const Lead& lead, const history::Snapshot& tenant) {
+  for (const history::AppliedRow& row : tenant.applied) {
+    if (row.step.stage != Stage::kPostDeploy || !lead.has_reverted(row.step.id)) continue;
+    const StepId id = migration::migration_id(row.step.id);
+    std::optional<StepId> previous;
+    for (const history::AppliedRow& kept : lead.snapshot().applied) {
+      const StepId other = migration::migration_id(kept.step.id);
+      const migration::IdOrder precedes;
+      if (!history::is_repeatable(other) && precedes(other, id) && (!previous || precedes(*previous, other)))
+        previous = other;
+    }
+    return exit_with(kExitPlan,
+                     "it has post-deploy migration " + row.step.id.value +
+                         ", which the lead has reverted. In a release that contains that migration, run: " +
+                         migration::suggest(migration::suggested::kMigrate, command_flags(config),
+                                            {"--revert-to", previous ? previous->value : "zero", "--pre-deploy"}));
+  }
+  return {};
 }
 
 Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migrations, const Goal& goal) {
@@ -88,9 +100,15 @@ bool lacks_pre_deploy_step(const history::Snapshot& lead, const history::Snapsho
 bool may_run_routines(const migration::PlannedStep& step) {
   namespace op = migration::op;
   const auto runs_code = [](const migration::Action& action) {
-    return action.is<op::Opaque, op::Unknown, op::Query, op::Truncate, op::Refresh>();
+    return action.is<op::Opaque, op::Unknown, op::Query, op::Truncate, op::Maintenance, op::Reindex,
+                     op::ValidateConstraint, op::AlterColumnType, op::Attach>();
+  };
+  const auto is_routine = [](const migration::ObjectName& name) {
+    return name.kind == migration::ObjectKind::kFunction && !migration::volatility_of(name.name) &&
+           !migration::is_split_helper(name.name);
   };
   for (std::size_t i = 0; i < step.analyses.size(); ++i) {
+    if (std::ranges::any_of(step.analyses[i].names, is_routine)) return true;
     if (std::ranges::any_of(step.analyses[i].actions, runs_code) && !migration::is_split_block(step.statements[i].text))
       return true;
   }
@@ -159,7 +177,9 @@ Attempt<Follower::Turn> Follower::take_turn(Visit& visit, Migrations& migrations
   SYZYGY_TRY(from_plan(lead_.refresh(pass_.run)));
   const auto goal = SYZYGY_TRY(current_goal());
   if (goal->files() != opened_for.files()) return Turn::kFilesChanged;
-  SYZYGY_TRY(from_plan(accept_tenant_history(config, migrations, claim.snapshot)));
+  SYZYGY_TRY(from_plan(migrations.accept_history(claim.snapshot)));
+  if (options_.is_sign_up || (config.pre_deploy && config.revert_to.empty()))
+    SYZYGY_TRY(check_no_missed_revert(config, lead_, claim.snapshot));
   if (const auto step = lead_.imminent_step(); step && pass_.run == nullptr && !config.revert_to.empty()) {
     return exit_with(kExitElsewhere, "another run may be about to apply " + step->id.value +
                                          " to the lead. Let that run finish, or rerun it, before you revert.");
@@ -198,6 +218,8 @@ Attempt<void> Follower::admit(const Visit& visit, Migrations& migrations, const 
     is_gated |= step.stage != Stage::kPreDeploy;
   }
   SYZYGY_TRY(from_plan(confine_plan(visit.context, list_, migrations, planned.plan)));
+  SYZYGY_TRY(
+      from_plan(migration::check_tool_steps(planned.plan, planned.directory, tool_step_rules(visit.context.config))));
   return is_gated && !planned.is_of_new_tenant() ? options_.may_break_old_code() : Attempt<void>{};
 }
 

@@ -150,6 +150,7 @@ Standing Goal::standing_of(const SurveyedSteps& surveyed) const {
       standing.has_other_text |= !checksums_agree(row.content, of_lead->content);
     } else if (!implied_.contains(row.id) && !order_.precedes(row.id, directory_.front().id)) {
       standing.surplus.push_back(row.id);
+      if (row.stage == Stage::kPostDeploy) standing.surplus_post_deploy.push_back(row.id);
     }
   }
   for (const StepId& id : recorded_ahead_) {

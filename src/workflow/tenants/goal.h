@@ -40,6 +40,7 @@ struct Standing {
   bool has_other_text = false;    // of a step
   bool lacks_record = false;      // that the lead has made ahead in another tool's table
   std::vector<StepId> surplus;    // applied there, but not in the lead
+  std::vector<StepId> surplus_post_deploy;
   std::vector<StepId> surplus_records;
 };
 

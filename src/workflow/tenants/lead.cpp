@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "migration/source/step_identity.h"
 #include "workflow/tenants/stored_directory.h"
 
 namespace syzygy::workflow {
@@ -34,6 +35,12 @@ Result<void> Lead::refresh(const history::RunInfo* run) {
   is_current_ = true;
   if (run == nullptr || (run->token == position_.token && run->incarnation == position_.incarnation)) return {};
   return failure(ErrorCode::kAborted, kLeadClaimLost, "another run has claimed the lead, and migrates the tenants");
+}
+
+bool Lead::has_reverted(const StepId& id) const {
+  return std::ranges::any_of(snapshot_.recent, [&](const Step& step) {
+    return step.direction == Direction::kDown && migration::belongs_to(id, step.id);
+  });
 }
 
 std::optional<Step> Lead::unfinished_revert() const {

@@ -32,6 +32,8 @@ class Lead {
   // ---- as of the last refresh()
   [[nodiscard]] const history::Snapshot& snapshot() const { return snapshot_; }
   [[nodiscard]] const LeadPosition& position() const { return position_; }
+  // The lead lacks the step, and has recently reverted it or its migration.
+  [[nodiscard]] bool has_reverted(const StepId& id) const;
   // The down step that has reached some tenants, and not the lead.
   [[nodiscard]] std::optional<Step> unfinished_revert() const;
   // The up step that the lead may commit without listing the tenants again.

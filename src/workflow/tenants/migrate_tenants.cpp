@@ -19,6 +19,7 @@ namespace syzygy::workflow {
 namespace {
 
 constexpr Duration kObserveTenantsEvery{2'000};
+constexpr Duration kLostRoundAskedWithin{2'000};
 
 Attempt<void> check_sign_up_flags(const Config& config) {
   if (config.tenant.empty() || (!config.pre_deploy && !config.post_deploy && config.revert_to.empty())) return {};
@@ -86,6 +87,8 @@ class FleetRun {
                        "the lead has no migrations yet, so a tenant cannot follow it. The first deployment migrates "
                        "every listed tenant; run it without --tenant");
     }
+    // It may come from syzygy.toml, so a refusal could stop every sign-up.
+    if (!config_.to.empty()) context_.reporter.warn("--to has no effect with --tenant, which applies the lead's steps");
     SYZYGY_TRY(level());
     ended_.steps_done = fleet_.outcome().steps_done;
     ended_.by_this_process = ended_.steps_done > 0;
@@ -120,10 +123,29 @@ class FleetRun {
     SYZYGY_TRY(from_plan(lead_.refresh(nullptr)));
     publish();
     if (!was_level || lead_state() != before) SYZYGY_TRY(level_at_end());
+    if (args_.checks_rollout && client != nullptr) settle_lost_round(client);
     summarize();
     fleet_.warn_of_surplus();
     attend_to_all_copies(client.get());
     return await_replicas();
+  }
+
+  // An applier that dies while the tenants follow its last step leaves a round that only a join settles, and a run that
+  // may not vote has not joined. This join has no plan, no vote and no release.
+  void settle_lost_round(const std::shared_ptr<Client>& client) {
+    const auto& outcome = lead_.snapshot().last_outcome;
+    const StepId first = migrations_.directory().front().id;
+    const auto seen = get_target(*client, config_.target, context_.within(kLostRoundAskedWithin));
+    const v1::Round* round = seen && outcome ? find_round(seen->target(), outcome->round) : nullptr;
+    if (round == nullptr || round->state() != v1::ROUND_STATE_RECOVERING || fleet_.is_observer()) return;
+    migrations_.stop_after(first);
+    if (const auto current = migrations_.read_plan(); !current || !current->plan.steps.empty()) return;
+    Config unvoted = config_;
+    unvoted.vote = false;
+    unvoted.release.clear();
+    unvoted.to = first.value;
+    const Ended settled = run_coordinated(context_.with(unvoted), {}, client, migrations_);
+    if (settled.exit_code != kExitOk) context_.reporter.warn("could not settle the lost run: " + settled.message);
   }
 
   void attend_to_all_copies(Client* client) {

@@ -6,11 +6,11 @@
 namespace syzygy::workflow {
 namespace {
 
-// Each step is three lines: its kind, its ID and its checksum. Only the first of the applications that have the same
-// steps returns them.
+// Each step is three lines: its stage or kind, its ID and its checksum. Only the first of the applications that have
+// the same steps returns them.
 constexpr const char* kSurveyedSteps = R"(
 with steps as (
-  select application, 'applied' as kind, step, content from {schema}history
+  select application, stage as kind, step, content from {schema}history
   where direction = 'up' and reverted_by is null
   union all
   select application, 'queued', step, right(incarnation, 64) from {schema}begun
@@ -41,7 +41,8 @@ std::shared_ptr<const SurveyedSteps> surveyed_steps_in(const std::string& text) 
     if (kind == "ahead") {
       steps->recorded_ahead.push_back(StepId{id});
     } else {
-      steps->applied.push_back({StepId{id}, content, std::nullopt});
+      const bool is_post_deploy = kind == to_string(Stage::kPostDeploy);
+      steps->applied.push_back({StepId{id}, content, is_post_deploy ? Stage::kPostDeploy : Stage::kUnknown});
     }
   }
   return steps;

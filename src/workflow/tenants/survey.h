@@ -12,7 +12,7 @@
 namespace syzygy::workflow {
 
 struct SurveyedSteps {
-  std::vector<migration::AppliedStep> applied;  // including `queued`; without stages, and in no particular order
+  std::vector<migration::AppliedStep> applied;  // including `queued`; unordered; the stage is post-deploy or unknown
   std::vector<StepId> queued;                   // incomplete background backfills
   std::vector<StepId> recorded_ahead;           // as in Snapshot
 };

@@ -58,7 +58,11 @@ class Interruptions(RunTest):
 
     def test_two_runs_finish_the_pass_of_a_killed_one(self):
         fleet = self.deployed(m0002_fax=DROP_FAX)
+        self.ends(0, fleet.run("v1", "run", "--", "true"))  # so that only --deployed votes
+        self.ends(0, fleet.run("v2", *PRE))
         self.ends(-signal.SIGKILL, fleet.run("v2", *POST, *SHORT_LEASE, SYZYGY_KILL_AT="tenant.before_steps"))
-        for run in [fleet.start("v2", *POST), fleet.start("v2", "migrate", "--tenant", "acme")]:
+        fleet.site.until("was lost")
+        for run in [fleet.start("v2", "migrate", "--post-deploy"), fleet.start("v2", "migrate", "--tenant", "acme")]:
             self.assertEqual(run.wait(), 0, run.output())
         self.assertEqual(fleet.having("fax"), [])
+        self.assertNotIn("Action required", fleet.site.status())

@@ -16,6 +16,8 @@ class Failures(RunTest):
         fleet.sql("acme", "ALTER TABLE users ADD COLUMN phone int; UPDATE users SET email = NULL")
         failed = self.ends(80, fleet.run("v2", *PRE, "--output", "json"), "0002: applied in 1 of 2 tenants", "Repair acme")
         self.assertEqual(json.loads(failed.out)["tenants"], {"total": 2, "behind": 1, "failed": 1})
+        fleet.release("edited", "v1", m0002_phone="ALTER TABLE users ADD COLUMN IF NOT EXISTS phone text;")
+        self.ends(65, fleet.run("edited", *PRE), "Repair birch")
         self.assertEqual([fleet.applied(name) for name in ALL], [["0001"], ["0001"], ["0001", "0002"]])
         self.ends(0, fleet.run("v1", *PRE), "the lead lacks migration 0002, which is applied in birch")
         self.ends(0, fleet.follow("v2", advice(failed, "migrate")))
@@ -30,6 +32,15 @@ class Failures(RunTest):
         fleet.sql("acme", "UPDATE users SET email = ''")
         self.ends(0, fleet.run("v2", *POST))
         self.assertEqual(fleet.having("fax"), [])
+
+    def test_an_index_that_one_tenant_rejects_is_abandoned_in_the_others(self):
+        fleet = self.deployed(m0002_email="-- syzygy:stage pre_deploy\nCREATE UNIQUE INDEX by_email ON users (email);")
+        fleet.configure("v2", steps_files=True)
+        self.ends(0, fleet.run("v2", "split", "migrations/0002_email.sql"))
+        fleet.sql("birch", "INSERT INTO users VALUES (2, 'a@example.com')")
+        failed = self.ends(80, fleet.run("v2", *PRE), "Repair birch")
+        self.ends(0, fleet.follow("v2", advice(failed, "abandon")))
+        self.assertEqual(fleet.sql(LEAD, "SELECT FROM pg_class WHERE relname = 'by_email'"), [])
 
     def test_a_failed_first_deployment_permits_no_release(self):
         fleet = self.fleet("acme", "birch")
@@ -59,6 +70,18 @@ class Failures(RunTest):
         refused = self.ends(65, fleet.run("v2", "migrate", "--tenant", "copy"), "it has no history")
         self.ends(0, fleet.follow("v2", advice(refused, "history adopt").replace("--at ID", "--at 0001")))
         self.ends(0, fleet.run("v2", "migrate", "--tenant", "copy"), "1 applied")
+
+        fleet.sql(LEAD, "DROP TABLE users")
+        self.assertNotIn("DROP SCHEMA", self.ends(65, fleet.run("v2", *PRE), "the lead's history").err)
+
+    def test_a_tenant_that_has_missed_a_revert_is_not_level(self):
+        fleet = self.deployed(m0002_fax=REVERSIBLE_DROP)
+        self.ends(0, fleet.run("v2", *POST))
+        self.ends(0, fleet.run("v2", *PRE, "--revert-to", "0001", "--tenants", "SELECT 'acme'"))
+        self.ends(65, fleet.run("v1", *PRE), "Repair birch")
+        refused = self.ends(65, fleet.run("v2", "migrate", "--tenant", "birch"), "which the lead has reverted")
+        self.ends(0, fleet.follow("v2", advice(refused, "migrate")), "dropped restore")
+        self.assertEqual(fleet.having("fax"), ALL)
 
 
 class SignUps(RunTest):
