@@ -275,6 +275,7 @@ void add_filtered_rows(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Migrations");
   flags.list("--allow-filtered-rows", s.allow_filtered_rows,
              "Migrations that may run although row-level security hides rows from them");
+  flags.list("--allow-shared", s.allow_shared, "Migrations that may use objects outside each tenant's schema");
 }
 void add_stages(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Migrations");
