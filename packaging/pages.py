@@ -84,7 +84,7 @@ def options(lines: List[str]) -> Iterator[Option]:
         choices = re.search(r"\{([^}]*)\}", value)
         default = re.search(r"=(\S+)", value)
         text += f" [{default.group(1)}]" if default else ""
-        kind = re.sub(r"[:=].*| \.\.\.| REQUIRED|\(Env.*", "", value).strip()
+        kind = re.sub(r"[:=].*| \.\.\.|REQUIRED|Excludes:.*|\(Env.*", "", value).strip()
         yield Option(flags.split(","), kind, choices.group(1).split(",") if choices else [], text.strip())
 
 

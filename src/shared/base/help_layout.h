@@ -61,16 +61,15 @@ class HelpLayout final : public CLI::FormatterBase {
     if (option.get_expected_max() == 0) return "";
     std::string value = " " + option.get_type_name();
     if (!option.get_default_str().empty()) value += "=" + option.get_default_str();
-    if (is_list(option)) value += " ...";
-    if (option.get_required()) value += " REQUIRED";
-    if (!option.get_envname().empty()) value += " (Env:" + option.get_envname() + ")";
-    return value;
+    return is_list(option) ? value + " ..." : value;
   }
 
-  static std::string description_of(const CLI::Option& option) {
+  static std::string conditions_of(const CLI::Option& option) {
+    std::string conditions = option.get_required() ? " REQUIRED" : "";
+    if (!option.get_envname().empty()) conditions += " (Env:" + option.get_envname() + ")";
     std::set<std::string> excluded;
     for (const CLI::Option* other : option.get_excludes()) excluded.insert(other->get_name());
-    return option.get_description() + (excluded.empty() ? "" : ". Not with " + join_text(excluded, " or "));
+    return excluded.empty() ? conditions : conditions + " Excludes: " + join_text(excluded, " ");
   }
 
   [[nodiscard]] std::string row(const std::string& term, const std::string& description) const {
@@ -85,7 +84,8 @@ class HelpLayout final : public CLI::FormatterBase {
     std::string rows;
     for (const CLI::Option* positional : command.get_options(is_positional)) {
       if (positional->get_group().empty()) continue;
-      rows += row(positional->get_name(/*positional=*/true) + value_of(*positional), description_of(*positional));
+      rows += row(positional->get_name(/*positional=*/true) + value_of(*positional) + conditions_of(*positional),
+                  positional->get_description());
     }
     return rows;
   }
@@ -94,7 +94,8 @@ class HelpLayout final : public CLI::FormatterBase {
     std::string rows;
     for (const CLI::Option* flag : command.get_options()) {
       if (flag->get_group() != group || !flag->nonpositional()) continue;
-      rows += row(flag->get_name(/*positional=*/false, /*all_options=*/true) + value_of(*flag), description_of(*flag));
+      rows += row(flag->get_name(/*positional=*/false, /*all_options=*/true) + value_of(*flag) + conditions_of(*flag),
+                  flag->get_description());
     }
     return rows;
   }
