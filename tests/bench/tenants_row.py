@@ -1,7 +1,7 @@
 """A new column in 100 and in 1,000 schemas of ten tables, beside django-tenants' `migrate_schemas` on the same schemas.
 
-The cost of a tenant is the processor time of the client and the server, less that of the same command without tenants. For a change it is the
-median of several runs. With --quick there are 10 and 100 schemas.
+The cost of a tenant is the processor time of the client and the server, less that of the same command without tenants. For Syzygy's change it
+is the median of several runs; `migrate_schemas` takes minutes, and runs once. With --quick there are 10 and 100 schemas.
 """
 
 import os
@@ -141,12 +141,8 @@ def with_django(bench: Bench, schemas: Schemas) -> Cost:
     for package in ("customers", "shop", "shop/migrations"):
         schemas.write(f"{package}/__init__.py", "")
     schemas.write("shop/migrations/0001.py", DJANGO_MIGRATION.format(dependencies=[], operations=DJANGO_TABLES))
-    changes = {
-        f"shop/migrations/{n + 2:04}.py": DJANGO_MIGRATION.format(
-            dependencies=[("shop", f"{n + 1:04}")], operations=f'migrations.AddField("T0", "django{n}", models.IntegerField(null=True))'
-        )
-        for n in range(RUNS)
-    }
+    addition = 'migrations.AddField("T0", "django", models.IntegerField(null=True))'
+    changes = {"shop/migrations/0002.py": DJANGO_MIGRATION.format(dependencies=[("shop", "0001")], operations=addition)}
     python = django_peer.installed(Path(__file__).resolve().parents[2] / "build")
     return schemas.cost([python, "-m", "django", "migrate_schemas", "--tenant", "--settings", "settings"], changes)
 
