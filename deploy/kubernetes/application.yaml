@@ -125,7 +125,7 @@ spec:
             - name: syzygy-config
               mountPath: /syzygy/config
         - name: syzygy-wait
-          image: "registry.example.com/syzygy:0.5.0"
+          image: "registry.example.com/syzygy:0.6.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -179,7 +179,7 @@ spec:
               readOnly: true
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
-          image: "registry.example.com/syzygy:0.5.0"
+          image: "registry.example.com/syzygy:0.6.0"
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command:
@@ -347,7 +347,7 @@ spec:
               mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
-          image: "registry.example.com/syzygy:0.5.0"
+          image: "registry.example.com/syzygy:0.6.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -508,7 +508,7 @@ spec:
                   mountPath: /syzygy/config
           containers:
             - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.5.0"
+              image: "registry.example.com/syzygy:0.6.0"
               imagePullPolicy: IfNotPresent
               workingDir: /syzygy/config
               command:
