@@ -29,10 +29,10 @@ install_wasm_toolchain() {
   generate_sqlite "$sqlite"
   export SYZYGY_EMSCRIPTEN=$emscripten_prefix/lib/emscripten-$emscripten_version SYZYGY_WASM_OPT=$binaryen/bin/wasm-opt SYZYGY_SQLITE_SOURCE=$sqlite
   # CMake would keep the paths of an earlier toolchain.
-  local toolchain="$SYZYGY_EMSCRIPTEN $SYZYGY_WASM_OPT $SYZYGY_SQLITE_SOURCE"
-  [ "$toolchain" = "$(cat build/wasm/toolchain 2>/dev/null)" ] || rm -rf build/wasm
+  local paths="$SYZYGY_EMSCRIPTEN $SYZYGY_WASM_OPT $SYZYGY_SQLITE_SOURCE"
+  [ "$paths" = "$(cat build/wasm/tool-paths 2>/dev/null)" ] || rm -rf build/wasm
   mkdir -p build/wasm
-  echo "$toolchain" >build/wasm/toolchain
+  echo "$paths" >build/wasm/tool-paths
 }
 
 # Adds the npm package and the pure wheel to dist/. Call install_wasm_toolchain first.
