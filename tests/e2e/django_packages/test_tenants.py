@@ -120,6 +120,17 @@ class GateTest(DeployedCase):
 
 
 class SignUpTest(DeployedCase):
+    def test_the_wait_for_another_migration_ends(self):
+        with self.postgres.connect(self.site.database) as holder:
+            holder.execute("BEGIN; SELECT FROM syzygy.fence FOR UPDATE")
+            clone = self.sign_up("v1", "clone", TEMPLATE="acme", SYZYGY_LOCK_PATIENCE="1s")
+            self.assertIn("another process runs in tenant acme", self.ends(clone, code=85))
+            self.assertEqual(set(self.tenants()), ALL)
+            self.sql("DROP TABLE syzygy.tenant_notes")
+            first = self.start("v1", "migrate", "--pre-deploy", SYZYGY_LOCK_PATIENCE="1s")
+            self.assertIn("another process runs in the public schema", self.ends(first, code=85))
+        self.ends(self.sign_up("v1", "clone", TEMPLATE="acme"))
+
     def test_a_new_tenant_serves_both_releases(self):
         self.release("v2", answers="y\n", Order=[TITLE, FAX], Line=["order = ForeignKey(Order, CASCADE)"])
         uncommitted = self.sign_up("v1", "late", atomic=True, STOP_BEFORE_COMMIT="1")

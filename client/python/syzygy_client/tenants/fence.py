@@ -1,6 +1,5 @@
 """A tenant's fence. A process takes it, and only then reads the lead, so one that was frozen cannot act on what it read before."""
 
-import time
 from contextlib import contextmanager, suppress
 from typing import Callable, Iterator, Optional
 
@@ -9,7 +8,7 @@ from django.db import transaction
 from ..compare import Claim
 from ..databases import Postgres
 from ..errors import SyzygyError
-from ..fence import POLL_SECONDS, Busy, Changed, Prerequisite, Target
+from ..fence import Busy, Changed, Prerequisite, Target
 from ..plan import UP, Step
 from .lead import Lead
 from .schemas import History, Tenant
@@ -57,7 +56,7 @@ class TenantTarget(Target):
     @contextmanager
     def at_rest(self) -> Iterator[None]:
         """A transaction during which no migration runs in the tenant. It changes no timeout, so it may be part of a request's."""
-        while True:
+        for _ in self._lead.attempts(f"the migration that another process runs in tenant {self._tenant}"):
             with suppress(Busy), transaction.atomic(using=self._db.connection.alias):
                 self._hold(None)
                 if not self._db.step_lock_free(exclusive=True):
@@ -65,7 +64,6 @@ class TenantTarget(Target):
                 yield
                 return
             self.tell_blocker()
-            time.sleep(POLL_SECONDS)
 
     @contextmanager
     def alone(self) -> Iterator[None]:

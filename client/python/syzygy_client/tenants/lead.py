@@ -3,7 +3,7 @@
 import time
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
 
 from django.apps import apps
 from django.core.management.base import BaseCommand
@@ -58,10 +58,23 @@ class Lead:
 
     def prepare(self) -> None:
         self.target.prepare()
-        while not self.notes.exists():
+        for _ in self.attempts("the migration that another process runs in the public schema"):
+            if self.notes.exists():
+                return
             with suppress(Busy), self.target.holding(None, 0):
                 self.notes.create()
-                continue
+                return
+
+    def attempts(self, obstacle: str) -> Iterator[None]:
+        """Paces a polling loop. Raises :class:`RoundEnded` after `lock_patience`."""
+        began, patience = time.monotonic(), self.rounds.lock_patience
+        while True:
+            yield
+            if 0 < patience < time.monotonic() - began:
+                raise RoundEnded(
+                    f"timed out after {patience:g} s waiting for {obstacle}. Try again once it has ended, or raise SYZYGY_LOCK_PATIENCE",
+                    EXIT_ELSEWHERE,
+                )
             time.sleep(POLL_SECONDS)
 
     @cached_property
@@ -136,15 +149,11 @@ class Lead:
 
     def await_sign_ups(self) -> None:
         """Afterwards, every tenant that has compared itself with the lead can be listed."""
-        began, patience = time.monotonic(), self.rounds.lock_patience
-        while not self.exclude_sign_ups():
-            self.warn_once("waiting for the transaction that creates a new tenant")
-            if 0 < patience < time.monotonic() - began:
-                raise RoundEnded(
-                    f"timed out after {patience:g} s waiting for the transaction that creates a new tenant. End it, then rerun this command",
-                    EXIT_ELSEWHERE,
-                )
-            time.sleep(POLL_SECONDS)
+        obstacle = "the transaction that creates a new tenant"
+        for _ in self.attempts(obstacle):
+            if self.exclude_sign_ups():
+                return
+            self.warn_once(f"waiting for {obstacle}")
 
     def suggest(self, *words: str) -> str:
         return manage_command(self.options, *words)
