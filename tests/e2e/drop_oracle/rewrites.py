@@ -79,7 +79,7 @@ def _by_rename(change: Change, fix: str) -> None:
 _REWRITES: dict[str, Callable[[Change, str], None]] = {
     r"triggers copy in both directions|current with a trigger|once the triggers exist": _by_triggers,
     r"several releases|later release": _by_code,
-    r"in one migration|copy the values with an UPDATE|copy every row:": _by_split,
+    r"in one migration|fill the new column with an UPDATE|copy every row:": _by_split,
     r"a new name": _under_new_name,
     r"new (table|view) another name": _under_another_name,
     r"ALTER TABLE \S+ RENAME": _by_rename,

@@ -2,6 +2,7 @@
 
 import re
 
+from ..support.diagnostics import unwrapped
 from .branch import Answer, Verdict
 from .changes import PRE, Change, Schedule
 from .ledger import Writers
@@ -20,7 +21,7 @@ def stated_losses(change: Change, verdict: Verdict, is_together: bool) -> Writer
     answers = [one for one in verdict.draft.answers if change.owner in one.problem.text and _OTHER_COLUMN not in one.problem.text]
     if change.is_in_place:
         return _of_data_change(change, answers, verdict)
-    if change.schedule is Schedule.IN_PARTS and any(re.search(_IN_USE, one.problem.text) for one in answers):
+    if change.schedule is Schedule.IN_PARTS and any(re.search(_IN_USE, unwrapped(one.problem.text)) for one in answers):
         return Writers.ALL  # Syzygy has asked as for values in use, and the author means to change them
     # No stage accepts the loss of what is dropped, and only one comment accepts a copy that is deployed with its drop.
     comment = r"syzygy:ignore\S* " + "copy-loses-writes" * is_together

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from ..capture.case import CaptureTest, columns, mark, sql
 from ..capture.projects import Rails
+from ..support.diagnostics import unwrapped
 from ..support.processes import ScratchDirectory
 from ..support.repository import Repository
 
@@ -203,8 +204,8 @@ class Branches(RailsTest):
         update = "UPDATE accounts SET name = extract(hour FROM to_timestamp(0))"
         self.app.write(2, "hour", f'execute "{update}"')
         advice = self.split(code=65).out
-        self.assertIn("lines in the captured SQL file", advice)
-        markers = "".join(re.findall(r"(?m)^ +(-- syzygy:.*\n)", advice))
+        self.assertIn("lines in the captured SQL file", unwrapped(advice))
+        markers = "".join(re.findall(r"(?m)^ +(-- syzygy:\w.*\n)", advice))
         self.assertIn("backfill", markers)
         [file] = self.app.files("*_hour.sql")
         file.write_text(file.read_text().replace(update, markers + update))
