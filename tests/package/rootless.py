@@ -27,7 +27,7 @@ class RootlessTest(ReadmeTest):
         variables = [f"{name}={os.environ[name]}" for name in NETWORK_VARIABLES if name in os.environ]
         user = ["setpriv", "--reuid=user", "--regid=user", "--init-groups", "env", f"--chdir={HOME}/syzygy", f"HOME={HOME}", *variables]
         began = time.monotonic()
-        done = self.machine.run(*user, "sh", "-ec", command, seconds=2 * BUILD_SECONDS)
+        done = self.machine.run(*user, "sh", "-ec", command, seconds=BUILD_SECONDS)
         self.assertEqual(done.returncode, 0, f"{command}: {done.stdout[-20_000:]}")
         print(f"-- {command}: {time.monotonic() - began:.0f} s", flush=True)
         return done.stdout

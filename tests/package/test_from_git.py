@@ -53,6 +53,7 @@ class FromGitTest(ReadmeTest):
 
 
 class ProgramsTest(FromGitTest):
+    @unittest.skipIf(os.environ.get("SYZYGY_PACKAGE_SAMPLE"), "a sample leaves out this second optimised build")
     def test_one_command_builds_and_installs(self) -> None:
         system = self.system(platform.freedesktop_os_release()["VERSION_CODENAME"])  # cannot see the clone or this machine's libraries
         prefix = os.path.relpath(system.root + "/opt/tools", self.directory / "syzygy")
