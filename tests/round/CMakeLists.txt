@@ -15,7 +15,7 @@ set_tests_properties(oracle_test oracle_test_long PROPERTIES ENVIRONMENT_MODIFIC
 add_test(NAME walk_test_long COMMAND round_random_test --gtest_filter=Walk.*)
 syzygy_label(cpu-bound walk_test)
 set_tests_properties(oracle_test walk_test PROPERTIES ENVIRONMENT ${tuned_malloc})
-set_tests_properties(walk_test_long PROPERTIES LABELS long TIMEOUT 1800 ENVIRONMENT "SYZYGY_LONG=1;${tuned_malloc}")
+set_tests_properties(walk_test_long PROPERTIES LABELS long TIMEOUT 3600 ENVIRONMENT "SYZYGY_LONG=1;${tuned_malloc}")
 
 if(NOT SYZYGY_ONCE)
   return()

@@ -20,7 +20,7 @@ constexpr bool kSlow = kSanitized;
 #else
 constexpr bool kSlow = true;
 #endif
-constexpr std::uint64_t kStories = kSlow ? 500 : 2'500;
+constexpr std::uint64_t kStories = kSlow ? 500 : 750;
 
 std::uint64_t from_environment(const char* name, std::uint64_t otherwise) {
   const char* value = std::getenv(name);

@@ -1,6 +1,6 @@
 // The walks of walk.h: bounds and counts are printed; every move of the table and every pair of dimensions must be met.
 //
-// SYZYGY_LONG=1 (the entry walk_test_long) walks the larger worlds too; SYZYGY_WALK=votes those whose names hold that.
+// SYZYGY_LONG=1 (the entry walk_test_long) walks the larger worlds; SYZYGY_WALK=votes those whose names hold that.
 #include "walk.h"
 
 #include <gtest/gtest.h>

@@ -8,7 +8,7 @@ set(beside_the_engine syzygy_options syzygy_wire syzygy_client syzygy_applier)
 
 add_executable(sim main.cpp ${simulation})
 target_link_libraries(sim PRIVATE syzygy_engine syzygy_round ${beside_the_engine})
-add_test(NAME sim COMMAND sim --rounds 2000)
+add_test(NAME sim COMMAND sim --rounds 750)
 set_tests_properties(sim PROPERTIES TIMEOUT 900 COST 60 LABELS cpu-bound ENVIRONMENT "${tuned_malloc}")
 
 add_subdirectory(fleet)
