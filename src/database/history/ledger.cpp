@@ -353,9 +353,11 @@ db::Query Ledger::has_reached(const RunInfo& run, const StepId& id, std::string_
 }
 
 db::Query Ledger::keeps(const std::string& kept_table, std::size_t applied) const {
-  return {"exists (select 1 from " + t("fence") + " where application = $1 and kept_table = $2) and ($2 = '' or " +
-              std::to_string(applied) + " = (select count(*) from " + t("history") + " where " + kIsApplied + "))",
-          {application_, kept_table}};
+  std::string sql = "exists (select 1 from " + t("fence") + " where application = $1 and kept_table = $2)";
+  if (!kept_table.empty())
+    sql +=
+        " and " + std::to_string(applied) + " = (select count(*) from " + t("history") + " where " + kIsApplied + ")";
+  return {std::move(sql), {application_, kept_table}};
 }
 
 db::Sql<std::optional<std::string>> Ledger::id() {

@@ -1,8 +1,9 @@
-"""Only a local run on an empty database waits for the disk once, instead of after every migration."""
+"""A run on an empty database omits the waits for the disk and the queries that it does not need."""
 
 import unittest
 
 from ..support.project import ProjectTest
+from ..support.relay import Relay
 
 # The transaction that makes a step durable writes a row of syzygy.begun. This notes how many steps were applied by then.
 OBSERVER = """-- syzygy:stage pre_deploy
@@ -31,6 +32,49 @@ class Flushes(ProjectTest):
 
     def test_each_step_of_a_deployment_is_durable(self):
         self.assertEqual(self.flushed_after(*self.shop.coordination()), {1, 2, 3})
+
+
+class Queries(ProjectTest):
+    def traffic(self, tables):
+        """The round trips and statements of a run with two steps for each table."""
+        files = {}
+        for number in range(1, tables + 1):
+            files[f"m{number}0_create"] = f"CREATE TABLE t{number} (id int PRIMARY KEY);"
+            files[f"m{number}1_alter"] = f"ALTER TABLE t{number} ADD note text;"
+        shop, chunks = self.project(True, **files), []
+        relay = Relay(self.postgres.port, observer=chunks.append)
+        self.addCleanup(relay.close)
+        url = shop.env["DATABASE_URL"].replace(f":{self.postgres.port}/", f":{relay.port}/")
+        self.ends(0, shop.run("migrate", "--local", DATABASE_URL=url))
+        # On a busy machine, a second connection watches the steps.
+        applier = next(chunk.connection for chunk in chunks if b"CREATE TABLE t1" in chunk.data)
+        sent = [chunk for chunk in chunks if chunk.is_request and chunk.connection == applier]
+        round_trips = len({chunk.round_trip for chunk in sent})
+        return round_trips, round_trips + b"".join(chunk.data for chunk in sent).count(b"\n;\n")
+
+    def test_the_cost_of_a_step_is_bounded(self):
+        round_trips, statements = ((more - fewer) / 10 for fewer, more in zip(self.traffic(2), self.traffic(7), strict=True))
+        self.assertEqual(round_trips, 1)
+        self.assertLessEqual(statements, 30)
+
+    def test_a_failed_run_has_recorded_each_change_of_the_schema(self):
+        steps = [
+            "CREATE SCHEMA other;",
+            "CREATE TABLE other.a ();",
+            "CREATE TEMPORARY TABLE b ();",
+            "CREATE TABLE c ();",
+            "ALTER TABLE c ADD note text;",
+            "DROP TABLE c;",
+            "CREATE TABLE d ();",
+            "ALTER TABLE d SET SCHEMA other;",
+            "CREATE TABLE e ();",
+            "CREATE TABLE f ();",
+            "ALTER TABLE missing ADD note text;",
+        ]
+        shop = self.project(True, **{f"m{number:04}_step": text for number, text in enumerate(steps, 1)})
+        self.ends(80, shop.run("migrate", "--local"), '"missing" does not exist')
+        self.assertEqual(shop.sql("SELECT step FROM syzygy.audit WHERE what = 'schema' ORDER BY seq"), [("",), ("has tables",)] * 3)
+        self.assertEqual(shop.sql("SELECT count(*) FROM syzygy.audit WHERE what = 'first deployment'"), [(1,)])
 
 
 if __name__ == "__main__":

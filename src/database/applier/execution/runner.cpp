@@ -116,7 +116,7 @@ db::Sql<void> StepRunner::pin_server() {
 
 db::Sql<void> StepRunner::write_done(Duration took, const db::RunOptions& waits) {
   verify_done_after_flush();
-  return services_.writer.write_done(context_.run, context_.step.step, context_.options.last, took, waits);
+  return services_.writer.write_done(context_, took, waits);
 }
 
 db::Sql<void> StepRunner::write_applied(Duration took, const db::RunOptions& waits) {

@@ -1,8 +1,9 @@
 // writer.h - records an applied step, in the caller's transaction.
 //
-// Both functions are deferred (db/connection.h). They REQUIRE the lock on the fence row, and ToolHistory::is_cached().
+// All functions are deferred (db/connection.h). They REQUIRE the lock on the fence row, and ToolHistory::is_cached().
 #pragma once
 
+#include "applier/history/build_records.h"
 #include "applier/history/tool_history.h"
 #include "applier/target_session.h"
 
@@ -14,7 +15,9 @@ class HistoryWriter {
 
   // Resets the session, and writes the step's history rows and what follows from them for the round.
   db::Sql<void> write_done(const history::RunInfo& run, const Step& step, bool last, Duration took,
-                           const db::RunOptions& waits);
+                           const db::RunOptions& waits, CurrentRecords current = {});
+  // The same for the next step of a run.
+  db::Sql<void> write_done(const StepContext& context, Duration took, const db::RunOptions& waits);
   // Only the history rows, Syzygy's and another tool's.
   db::Sql<void> write_applied(const history::RunInfo& run, const Step& step, Duration took,
                               const db::RunOptions& waits);
@@ -24,6 +27,7 @@ class HistoryWriter {
   ToolHistory& tool_history_;
   db::Driver& db_ = session_.db();
   history::Ledger& ledger_ = session_.ledger();
+  BuildRecords build_records_;
 };
 
 }  // namespace syzygy::applier
