@@ -19,7 +19,7 @@ class SessionReuse {
   SessionReuse(const SessionReuse&) = delete;
   SessionReuse& operator=(const SessionReuse&) = delete;
 
-  // The next driver connects anew.
+  // The next driver opens a new connection.
   void close_spare();
 
   // ---- for the driver

@@ -9,6 +9,7 @@
 #include "db/pacing.h"
 #include "db/postgres/session_reuse.h"
 #include "db/quote.h"
+#include "migration/sql/keywords.h"
 
 namespace syzygy::db {
 namespace {
@@ -33,6 +34,31 @@ std::string set_config(std::string_view name, std::string_view value, std::strin
 
 std::string joined_statements(const std::vector<std::string>& statements) {
   return fmt::format("{}", fmt::join(statements, "; "));
+}
+
+// The names that a PREPARE, or the code of a DO block, gives to prepared statements.
+std::vector<std::string> prepared_names(std::string_view statement) {
+  constexpr auto kPostgres = migration::Dialect::kPostgres;
+  std::vector<std::string> commands;
+  if (migration::begins_with(kPostgres, statement, {"PREPARE"})) commands.emplace_back(statement);
+  if (migration::begins_with(kPostgres, statement, {"DO"})) commands = migration::string_values(kPostgres, statement);
+  std::vector<std::string> names;
+  for (const std::string& command : commands) {
+    const std::vector<std::string> words = migration::names_in(kPostgres, command);
+    for (std::size_t i = 0; i + 1 < words.size(); ++i) {
+      if (words[i] == "deallocate") break;  // the block manages its statements itself
+      if (words[i] == "prepare") names.push_back(words[i + 1]);
+    }
+  }
+  return names;
+}
+
+// A prepared statement survives the rollback of an attempt. DEALLOCATE ALL would also remove those of a pooler.
+std::string deallocation_of(const std::string& name) {
+  return as_do_block(fmt::format(
+      "begin if exists (select from pg_catalog.pg_prepared_statements where from_sql and name = {}::pg_catalog.name) "
+      "then execute {}; end if; end",
+      quoted_literal(name), quoted_literal("deallocate " + quoted_identifier(name))));
 }
 
 }  // namespace
@@ -458,6 +484,7 @@ Sql<void> PostgresTransactions::submit(const Submitted& statement, const RunOpti
   if (!queue_options_) queue_options_ = options;
   if (statement.announce)
     queue_.add(as_do_block(fmt::format("begin raise info sqlstate '{}'; end", kStateProgress)), origin);
+  for (const std::string& name : prepared_names(statement.text)) queue_.add(deallocation_of(name), origin);
   queue_.add(statement);
   queue_.prepend(counting_.before_message(session_->in_transaction()), kOfBegin);
   return {};
