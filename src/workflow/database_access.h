@@ -17,10 +17,17 @@
 
 namespace syzygy::workflow {
 
+// How a LiveSchema names the objects of its working schema.
+enum class CatalogNames : std::uint8_t {
+  kQualified,
+  kUnqualified,  // they hide the objects of `public` that have the same names
+};
+
 struct LiveSchema {
   migration::Schema schema;
   int server = 0;                        // major version
   std::vector<std::string> definitions;  // statements that would create its indexes and constraints
+  std::string working_schema;            // the first of the search path; empty if none exists
 };
 
 struct DatabasePlan {
@@ -43,7 +50,8 @@ class DatabaseAccess {
   [[nodiscard]] virtual Result<void> require(const std::string& flag) const = 0;
 
   // The catalog of the PostgreSQL database at `url`.
-  [[nodiscard]] virtual Result<LiveSchema> catalog(const Context& context, const std::string& url) const = 0;
+  [[nodiscard]] virtual Result<LiveSchema> catalog(const Context& context, const std::string& url,
+                                                   CatalogNames names) const = 0;
   // The steps that the database's history lists.
   [[nodiscard]] virtual Result<std::vector<migration::AppliedStep>> history(const Context& context,
                                                                             Applied where) const = 0;

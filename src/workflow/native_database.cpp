@@ -18,8 +18,8 @@ namespace syzygy::workflow {
 
 Result<void> NativeDatabase::require(const std::string&) const { return {}; }
 
-Result<LiveSchema> NativeDatabase::catalog(const Context& context, const std::string& url) const {
-  return read_live_schema(url, context.config.password_command);
+Result<LiveSchema> NativeDatabase::catalog(const Context& context, const std::string& url, CatalogNames names) const {
+  return read_live_schema(url, context.config.password_command, names);
 }
 
 Result<std::vector<migration::AppliedStep>> NativeDatabase::history(const Context& context, Applied where) const {

@@ -8,7 +8,8 @@ namespace syzygy::workflow {
 class NativeDatabase final : public DatabaseAccess {
  public:
   [[nodiscard]] Result<void> require(const std::string& flag) const override;
-  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url) const override;
+  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url,
+                                           CatalogNames names) const override;
   [[nodiscard]] Result<std::vector<migration::AppliedStep>> history(const Context& context,
                                                                     Applied where) const override;
   [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;

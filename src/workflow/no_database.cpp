@@ -17,7 +17,9 @@ std::unexpected<Error> NoDatabase::refuse_database() const {
 
 Result<void> NoDatabase::require(const std::string& flag) const { return refusal(flag, "a database"); }
 
-Result<LiveSchema> NoDatabase::catalog(const Context&, const std::string&) const { return refuse_database(); }
+Result<LiveSchema> NoDatabase::catalog(const Context&, const std::string&, CatalogNames) const {
+  return refuse_database();
+}
 
 Result<std::vector<migration::AppliedStep>> NoDatabase::history(const Context&, Applied) const {
   return refuse_database();

@@ -14,7 +14,8 @@ class NoDatabase : public DatabaseAccess {
   explicit NoDatabase(std::string advice) : advice_(std::move(advice)) {}
 
   [[nodiscard]] Result<void> require(const std::string& flag) const override;
-  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url) const override;
+  [[nodiscard]] Result<LiveSchema> catalog(const Context& context, const std::string& url,
+                                           CatalogNames names) const override;
   [[nodiscard]] Result<std::vector<migration::AppliedStep>> history(const Context& context,
                                                                     Applied where) const override;
   [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;

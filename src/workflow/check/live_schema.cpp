@@ -3,18 +3,26 @@
 #include <libpq-fe.h>
 
 #include <cstdlib>
+#include <initializer_list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string_view>
 
 #include "db/connection.h"
 #include "db/postgres/connect.h"
+#include "db/quote.h"
 #include "migration/sql/analysis.h"
 
 namespace syzygy::workflow {
 namespace {
 
 constexpr Duration kConnectMax{10'000};
+
+constexpr const char* kWorkingNames = R"sql(
+WITH working AS (SELECT oid FROM pg_catalog.pg_namespace WHERE nspname = pg_catalog.current_schema())
+SELECT relname FROM pg_catalog.pg_class WHERE relnamespace = (TABLE working)
+UNION SELECT typname FROM pg_catalog.pg_type WHERE typnamespace = (TABLE working))sql";
 
 // Runs queries until one fails. The later ones then return no rows.
 class CatalogQueries {
@@ -31,11 +39,45 @@ class CatalogQueries {
     db::append_rows(result.get(), rows);
     return rows;
   }
+
+  // For rows that name objects. Each of `schemas` is the position of a schema, which the object's name follows.
+  db::Rows run(const char* sql, std::initializer_list<std::size_t> schemas) {
+    db::Rows rows = run(sql);
+    for (const std::size_t at : schemas) {
+      for (db::Row& row : rows) {
+        if (row[at] == omitted_schema_) row[at].clear();
+      }
+      std::erase_if(rows, [&](const db::Row& row) { return row[at] == "public" && hidden_.contains(row[at + 1]); });
+    }
+    return rows;
+  }
+
+  // Sets the search path of the address, and returns the working schema.
+  std::string enter_working_schema(const db::PostgresAddress& address) {
+    for (const auto& [name, value] : address.settings) {
+      if (name != "search_path") continue;
+      run(("SELECT pg_catalog.set_config('search_path', " + db::quoted_literal(value) + ", true)").c_str());
+    }
+    const db::Rows rows = run("SELECT pg_catalog.current_schema()");
+    return rows.empty() ? "" : rows.front()[0];
+  }
+
+  // The later rows have CatalogNames::kUnqualified.
+  void omit_working_schema(const db::PostgresAddress& address) {
+    omitted_schema_ = enter_working_schema(address);
+    for (const db::Row& row : run(kWorkingNames)) hidden_.insert(row[0]);
+  }
+
+  // Makes the server qualify every name in a definition, except those of an omitted schema.
+  void qualify_definitions() { run(("SET LOCAL search_path = " + db::quoted_literal(omitted_schema_)).c_str()); }
+
   [[nodiscard]] const std::string& error() const { return error_; }
 
  private:
   PGconn* connection_;
   std::string error_;
+  std::string omitted_schema_;
+  std::set<std::string> hidden_;  // the names in it
 };
 
 migration::Action default_of(const migration::ObjectName& domain, const std::string& expression) {
@@ -103,12 +145,14 @@ LEFT JOIN pg_catalog.pg_class f ON f.oid = o.confrelid
 LEFT JOIN pg_catalog.pg_namespace fn ON fn.oid = f.relnamespace
 WHERE o.conrelid <> 0 AND o.contype <> 'n')sql";
 
+// pg_get_indexdef() qualifies the table whatever the search path is.
 constexpr const char* kDefinitions = R"sql(
-SELECT definition
-FROM (SELECT conrelid, format('ALTER TABLE %s ADD CONSTRAINT %I %s', conrelid::regclass, conname, pg_catalog.pg_get_constraintdef(oid))
+SELECT replace(definition, format(' %I.%I USING ', n.nspname, c.relname), format(' %s USING ', c.oid::regclass)),
+       n.nspname, c.relname, n.nspname, (SELECT relname FROM pg_catalog.pg_class WHERE oid = d.index_id)
+FROM (SELECT conrelid, 0::oid, format('ALTER TABLE %s ADD CONSTRAINT %I %s', conrelid::regclass, conname, pg_catalog.pg_get_constraintdef(oid))
         FROM pg_catalog.pg_constraint WHERE contype IN ('c', 'f', 'p', 'u')
-      UNION ALL SELECT indrelid, pg_catalog.pg_get_indexdef(indexrelid) FROM pg_catalog.pg_index
-        WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE conindid = indexrelid AND contype <> 'f')) AS d (id, definition)
+      UNION ALL SELECT indrelid, indexrelid, pg_catalog.pg_get_indexdef(indexrelid) FROM pg_catalog.pg_index
+        WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE conindid = indexrelid AND contype <> 'f')) AS d (id, index_id, definition)
 JOIN pg_catalog.pg_class c ON c.oid = d.id
 JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p') AND n.nspname NOT IN ('pg_catalog', 'information_schema')
@@ -227,11 +271,11 @@ migration::Action grant_of_row(const db::Row& row) {  // kViewGrants
 // By OID.
 std::map<std::string, migration::KnownTable> query_tables(CatalogQueries& queries) {
   std::map<std::string, migration::KnownTable> tables;
-  for (const db::Row& row : queries.run(kColumns)) add_column_row(row, tables[row[0]]);
-  for (const db::Row& row : queries.run(kChildren)) {
+  for (const db::Row& row : queries.run(kColumns, {1})) add_column_row(row, tables[row[0]]);
+  for (const db::Row& row : queries.run(kChildren, {1})) {
     if (tables.contains(row[0])) tables[row[0]].children.push_back({migration::ObjectKind::kTable, row[1], row[2]});
   }
-  for (const db::Row& row : queries.run(kConstraints)) {
+  for (const db::Row& row : queries.run(kConstraints, {6})) {
     if (tables.contains(row[0])) tables[row[0]].add(constraint_of_row(row));
   }
   return tables;
@@ -239,7 +283,8 @@ std::map<std::string, migration::KnownTable> query_tables(CatalogQueries& querie
 
 }  // namespace
 
-Result<LiveSchema> read_live_schema(const std::string& database_url, const std::string& password_command) {
+Result<LiveSchema> read_live_schema(const std::string& database_url, const std::string& password_command,
+                                    CatalogNames names) {
   auto address = SYZYGY_TRY(db::read_postgres_url(database_url, kConnectMax));
   address.password_command = password_command;
   const auto connected = db::connect_postgres(address, {});
@@ -251,7 +296,8 @@ Result<LiveSchema> read_live_schema(const std::string& database_url, const std::
   queries.run("SET statement_timeout = '20s'");
   queries.run("BEGIN TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
   queries.run("SET LOCAL jit = off");  // compiling a query would take longer than running it
-  for (const db::Row& row : queries.run(kEnums)) live.schema.apply(enum_of_row(row));
+  if (names == CatalogNames::kUnqualified) queries.omit_working_schema(address);
+  for (const db::Row& row : queries.run(kEnums, {0})) live.schema.apply(enum_of_row(row));
   live.schema.begin_migration();  // so that they do not count as new
   auto tables = query_tables(queries);
   for (const db::Row& row : queries.run(kUpdateTriggers)) {
@@ -261,15 +307,16 @@ Result<LiveSchema> read_live_schema(const std::string& database_url, const std::
     live.schema.add(std::move(trigger));
   }
   for (auto& [oid, table] : tables) live.schema.add(std::move(table));
-  for (const db::Row& row : queries.run(kIndexes)) live.schema.add(index_of_row(row));
-  for (const db::Row& row : queries.run(kDomains)) {
+  for (const db::Row& row : queries.run(kIndexes, {0, 2})) live.schema.add(index_of_row(row));
+  for (const db::Row& row : queries.run(kDomains, {0})) {
     const migration::ObjectName domain{migration::ObjectKind::kDomain, row[0], row[1]};
     live.schema.add_domain(domain, row[2], row[3] == "t");
     if (!row[4].empty()) live.schema.apply(default_of(domain, row[4]));
   }
-  for (const db::Row& row : queries.run(kViewGrants)) live.schema.apply(grant_of_row(row));
-  queries.run("SET LOCAL search_path = ''");  // so that the definitions qualify every name
-  for (const db::Row& row : queries.run(kDefinitions)) live.definitions.push_back(row[0]);
+  for (const db::Row& row : queries.run(kViewGrants, {0})) live.schema.apply(grant_of_row(row));
+  live.working_schema = queries.enter_working_schema(address);
+  queries.qualify_definitions();
+  for (const db::Row& row : queries.run(kDefinitions, {1, 3})) live.definitions.push_back(row[0]);
   if (!queries.error().empty()) return unreachable(queries.error());
   return live;
 }

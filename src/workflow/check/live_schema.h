@@ -9,6 +9,7 @@
 namespace syzygy::workflow {
 
 // Errors: kUnavailable, reason DATABASE_UNREACHABLE; the message names no password.
-Result<LiveSchema> read_live_schema(const std::string& database_url, const std::string& password_command);
+Result<LiveSchema> read_live_schema(const std::string& database_url, const std::string& password_command,
+                                    CatalogNames names);
 
 }  // namespace syzygy::workflow

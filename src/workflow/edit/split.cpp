@@ -9,6 +9,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "migration/rewrite/questions/refusal.h"
 #include "migration/rewrite/sql/reverse_expressions.h"
 #include "migration/rewrite/write/steps_binding.h"
 #include "migration/rules/linter/lint_checkpoints.h"
@@ -87,6 +88,18 @@ void explain_line_number(migration::Diagnostic& refusal) {
   const auto names_line = [&](const migration::Fix& fix) { return fix.code.contains("--stage " + line + "="); };
   if (std::ranges::any_of(refusal.fixes, names_line))
     refusal.notes.push_back(fmt::format("\"{0}=\" limits the answer to line {0}.", line));
+}
+
+// The recipes offer --database for a missing definition, also if it was given.
+void replace_database_fix(migration::Diagnostic& refusal, const Config& config) {
+  if (config.database.empty()) return;
+  for (migration::Fix& fix : refusal.fixes) {
+    if (fix.code != migration::database_fix().code) continue;
+    fix = migration::edit_fix(
+        config.tenants.empty()
+            ? "split did not find it in the database either, so check the name, and qualify the table with its schema"
+            : "with tenants, split reads no definitions from the database, so define it in an earlier migration");
+  }
 }
 
 // Splits migrations one after another in memory, so that each sees the files of the previous ones.
@@ -183,6 +196,7 @@ class Splits {
       for (migration::Diagnostic& refusal : draft.verdict.refusals) {
         refusal.split_command = command_before(refusal, migration->up.path, given);
         explain_line_number(refusal);
+        replace_database_fix(refusal, config_);
         name_source(refusal, migrations);
         result_.refusals.push_back({draft.reason, std::move(refusal)});
       }

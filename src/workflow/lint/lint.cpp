@@ -132,7 +132,7 @@ Result<void> consult_catalog(const Context& context, const std::string& database
     context.reporter.info("note: the lead's table sizes say nothing about the tenants', so lint does not use them");
     return {};
   }
-  live = SYZYGY_TRY(context.database.catalog(context, database));
+  live = SYZYGY_TRY(context.database.catalog(context, database, CatalogNames::kQualified));
   options.catalogue = &live.schema;
   options.server = live.server;
   options.server_known = true;

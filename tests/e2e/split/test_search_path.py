@@ -1,0 +1,54 @@
+"""`split --database` finds an unqualified table through the connection's search path."""
+
+import unittest
+
+from ..support.project import ProjectTest
+
+TABLES = """
+CREATE TYPE mood AS ENUM ('calm');
+CREATE TABLE teams (id int PRIMARY KEY);
+CREATE TABLE users (id int PRIMARY KEY, team int REFERENCES teams CHECK (team > 0), feeling mood);
+CREATE INDEX by_team ON users (team DESC);
+INSERT INTO teams VALUES (1);
+INSERT INTO users VALUES (1, 1, 'calm');
+"""
+NAMESAKE = "CREATE TABLE users (team text CHECK (team <> ''), feeling date); CREATE INDEX by_team ON users (lower(team));"
+DEFINITIONS = """SELECT pg_get_indexdef('other.by_team'::regclass)
+UNION SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'other.users'::regclass ORDER BY 1"""
+RENAME = "ALTER TABLE {} RENAME feeling TO temper;\n".format
+SPLIT = ("split", "migrations/0001_change.sql")
+
+
+class SearchPath(ProjectTest):
+    def shop(self, change):
+        shop = self.project(True, m0001_change=change)
+        (shop.root / "syzygy.toml").write_text('dir = "migrations"\nsteps_files = true\n')
+        shop.sql(f"CREATE SCHEMA other; SET search_path = other; {TABLES}")
+        shop.sql(NAMESAKE)
+        shop.env["DATABASE_URL"] += "?search_path=other"
+        return shop
+
+    def split(self, shop, *flags, code=0):
+        return self.ends(code, shop.run(*SPLIT, "--database", shop.env["DATABASE_URL"], *flags))
+
+    def test_the_steps_use_the_working_schema_without_naming_it(self):
+        change = RENAME("users") + "ALTER TABLE users ALTER team TYPE bigint;\n"
+        shop = self.shop(change)
+        self.assertNotRegex(self.split(shop, "--diff").out, r"\b(public|other)\.\w")
+        definitions = shop.sql(DEFINITIONS)
+        self.split(shop)
+        self.ends(0, shop.run("migrate", "--local"))
+        self.assertEqual(shop.sql("SELECT temper, team, pg_typeof(team)::text FROM other.users"), [("calm", 1, "bigint")])
+        self.assertEqual(shop.sql(DEFINITIONS), definitions)
+
+    def test_a_qualified_name_keeps_its_meaning(self):
+        self.assertIn("temper other.mood", self.split(self.shop(RENAME("other.users")), "--diff").out)
+        self.assertIn("temper date", self.split(self.shop(RENAME("public.users")), "--diff").out)
+
+    def test_a_refusal_does_not_advise_the_given_flag(self):
+        refused = self.ends(65, self.split(self.shop(RENAME("missing")), code=65), "check the name")
+        self.assertNotIn("--database", refused.err)
+
+
+if __name__ == "__main__":
+    unittest.main()
