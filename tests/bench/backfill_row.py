@@ -5,15 +5,18 @@ Each measurement runs in a fresh copy of one database, and then checks that no r
 
 import json
 import re
+import resource
 import subprocess
 import sys
 import time
+from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 import pgroll_peer
-from backfill_shapes import FILL, LARGE, NOTHING, PGROLL, PLAIN, SHAPES, SYZYGY, Shape
+from backfill_shapes import FILL, LARGE, NOTHING, PGROLL, PLAIN, RELEASED, SHAPES, SYZYGY, Shape
 from figures import MS, Bench, Failed, ms
 from servers import Daemon, Postgres, Process, run
 
@@ -24,6 +27,7 @@ IDLE_SECONDS = 10
 # The goals.
 EXTRA_WAIT = 20 * MS
 TIMES_PLAIN = 3
+TIMES_RELEASED = 1.1
 TOLERANCE = 1.2  # for "constant" memory and "linear" time
 
 
@@ -31,29 +35,39 @@ TOLERANCE = 1.2  # for "constant" memory and "linear" time
 class Figures:
     took: int
     peak_memory: int  # bytes, of the tool
-    waits: list[int]
+    client_time: float  # the tool's own processor time
+    longest_wait: int
 
 
 def backfill(bench: Bench) -> None:
-    results: dict[tuple[Shape, str], Figures] = {}
+    results: dict[Shape, dict[str, Figures]] = {}
+    rows = bench.rows(FILL.rows)
     with Daemon(bench, "backfill") as daemon, Postgres(bench) as postgres:
-        for number, shape in enumerate((FILL,) if bench.quick else SHAPES):
-            tools = [tool for tool in shape.tools if re.search(bench.only, f"{shape.name}: {tool}")]
-            if PGROLL in tools and not pgroll_peer.install(bench, "backfill"):
-                tools.remove(PGROLL)
-            if not tools:
-                continue
-            psql(postgres, "postgres", f"CREATE DATABASE table{number}")
-            psql(postgres, f"table{number}", *shape.setup())
-            for tool in tools:
-                database = f"backfill{len(results)}"
-                psql(postgres, "postgres", f"CREATE DATABASE {database} TEMPLATE table{number} STRATEGY file_copy")
-                results[shape, tool] = measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, shape, tool))
+
+        def once(template: str, shape: Shape, tool: str) -> Figures:
+            with postgres.copy_of(template) as database:
+                figures = measure(bench, postgres, database, _prepare(bench, daemon, postgres, database, shape, tool), rows)
+                if tool == PGROLL:
+                    figures = complete_pgroll(postgres, database, figures)
                 if tool != NOTHING and int(psql(postgres, database, f"SELECT count(*) FROM orders WHERE {shape.left_out}")) != 0:
                     raise Failed(f"{shape.name}: {tool} left out rows")
-                psql(postgres, "postgres", f"DROP DATABASE {database} WITH (FORCE)")
-                _report(bench, shape, tool, results)
-    bench.raw["backfill"] = {f"{shape.name}: {tool}": asdict(figures) for (shape, tool), figures in results.items()}
+            return figures
+
+        for number, shape in enumerate((FILL,) if bench.quick or bench.page else SHAPES):
+            tools = available(bench, "backfill", (tool for tool in shape.tools if re.search(bench.only, f"{shape.name}: {tool}")))
+            if not tools:
+                continue
+            template = f"table{number}"
+            psql(postgres, "postgres", f"CREATE DATABASE {template}")
+            psql(postgres, template, *replace(shape, rows=shape.rows * rows // FILL.rows).setup())
+            results[shape] = bench.medians(f"backfill, {shape.name}", {tool: partial(once, template, shape, tool) for tool in tools})
+            _report(bench, shape, results[shape], results.get(FILL, {}))
+
+
+def available(bench: Bench, row: str, tools: Iterable[str]) -> list[str]:
+    """Those of the tools that this run measures."""
+    conditions = {NOTHING: lambda: not bench.page, RELEASED: lambda: bench.released, PGROLL: lambda: pgroll_peer.install(bench, row)}
+    return [tool for tool in tools if tool not in conditions or conditions[tool]()]
 
 
 def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, shape: Shape, tool: str) -> list[object]:
@@ -72,10 +86,11 @@ def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, sh
         NOTHING: ["sleep", IDLE_SECONDS],
         PLAIN: [postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", file, url],
         SYZYGY: [bench.build / "client/cli/syzygy", "migrate", *party, "--database", url, "--dir", directory],
+        RELEASED: [bench.released, "migrate", *party, "--database", url, "--dir", directory],
     }[tool]
 
 
-def measure(bench: Bench, postgres: Postgres, database: str, command: list[object], rows: int = FILL.rows) -> Figures:
+def measure(bench: Bench, postgres: Postgres, database: str, command: list[object], rows: int) -> Figures:
     """Runs the command beside an application that uses the first `rows` rows of `orders`."""
     psql(postgres, database, "CHECKPOINT")
     log = bench.directory / "backfill.log"
@@ -83,17 +98,29 @@ def measure(bench: Bench, postgres: Postgres, database: str, command: list[objec
     with Process(*application, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as load, open(log, "w") as output:
         if load.line() != "ready":
             raise Failed("stall_bench failed")
-        began, peak_memory = time.monotonic_ns(), 0
+        began, used, peak_memory = time.monotonic_ns(), _children_time(), 0
         with Process(*command, stdout=output, stderr=output) as tool:
             while tool.child.poll() is None:
                 peak_memory = _peak_memory(tool.pid) or peak_memory
                 with suppress(subprocess.TimeoutExpired):
                     tool.child.wait(0.05)
-        took = time.monotonic_ns() - began
+        took, client_time = time.monotonic_ns() - began, _children_time() - used
         if tool.child.returncode != 0:
             raise Failed(f"{command[0]}: {log.read_text()}")
         load.child.stdin.close()
-        return Figures(took, peak_memory, json.loads(load.line())["waits"])
+        return Figures(took, peak_memory, client_time, max(json.loads(load.line())["waits"]))
+
+
+def complete_pgroll(postgres: Postgres, database: str, started: Figures) -> Figures:
+    """Adds the time of `pgroll complete`. It runs without load, because writes fail between its rename and the drop of its trigger."""
+    began = time.monotonic_ns()
+    run(*pgroll_peer.completion(url_of(postgres, database)))
+    return replace(started, took=started.took + time.monotonic_ns() - began)
+
+
+def _children_time() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return (usage.ru_utime + usage.ru_stime) * 1e9
 
 
 def _peak_memory(pid: int) -> int:
@@ -102,29 +129,35 @@ def _peak_memory(pid: int) -> int:
     return int(found.group(1)) * 1024 if found else 0
 
 
-def _report(bench: Bench, shape: Shape, tool: str, results: dict[tuple[Shape, str], Figures]) -> None:
+def _report(bench: Bench, shape: Shape, results: dict[str, Figures], of_fill: dict[str, Figures]) -> None:
     """A goal is judged if the line that it refers to was measured."""
-    name, figures = f"backfill, {shape.name}: {tool}", results[shape, tool]
-    took = f"took {figures.took / 1e9:.1f} s" + (f"; peak memory {figures.peak_memory / 1e6:.1f} MB" if tool == SYZYGY else "")
+    name, ours = f"backfill, {shape.name}", results.get(SYZYGY)
     if shape is LARGE:  # the application uses only the first million rows, so its waits say little here
-        bench.line(name, "", took)
-        if small := results.get((FILL, SYZYGY)):
-            _ratio(bench, f"{name}, time against a million", figures.took / small.took, TOLERANCE * LARGE.rows / FILL.rows)
-            _ratio(bench, f"{name}, memory against a million", figures.peak_memory / small.peak_memory, TOLERANCE)
-        return
-    longest = max(figures.waits)
-    cells = (name, f"longest wait {ms(longest)}", took)
-    if tool == SYZYGY and (idle := results.get((shape, NOTHING)) or results.get((FILL, NOTHING))):
-        limit = max(idle.waits) + EXTRA_WAIT
-        bench.line(*cells, f"≤ {ms(limit)}", longest <= limit)
+        bench.line(f"{name}: {SYZYGY}", "", f"took {ours.took / 1e9:.1f} s")
+        if small := of_fill.get(SYZYGY):
+            bench.ratio(f"{name}: time against a million", ours.took, small.took, TOLERANCE * LARGE.rows / FILL.rows)
+            bench.ratio(f"{name}: memory against a million", ours.peak_memory, small.peak_memory, TOLERANCE)
     else:
-        bench.line(*cells)
-    if tool == SYZYGY and (plain := results.get((shape, PLAIN))):
-        _ratio(bench, f"{name}, time against the {PLAIN}", figures.took / plain.took, TIMES_PLAIN)
+        idle = results.get(NOTHING) or of_fill.get(NOTHING)
+        compare(bench, name, results, {PLAIN: TIMES_PLAIN}, idle.longest_wait + EXTRA_WAIT if idle else None)
+    if ours and not bench.page:
+        bench.line(f"{name}: {SYZYGY}, peak memory", f"{ours.peak_memory / 1e6:.1f} MB")
 
 
-def _ratio(bench: Bench, name: str, ratio: float, limit: float) -> None:
-    bench.line(name, f"{ratio:.2f} times", "", f"≤ {limit:g} times", ratio <= limit)
+def compare(bench: Bench, name: str, results: dict[str, Figures], time_goals: dict[str, float], wait_goal: float | None = None) -> None:
+    """Prints each tool's figures, and Syzygy's time as a multiple of each other's."""
+    for tool, figures in results.items():
+        bench.wait(f"{name}: {tool}", figures.longest_wait, figures.took, wait_goal if tool == SYZYGY else None)
+    if SYZYGY not in results:
+        return
+    ours, goals = results[SYZYGY], time_goals | {RELEASED: TIMES_RELEASED}
+    for tool in (PLAIN, PGROLL, RELEASED):
+        if tool in results:
+            bench.ratio(f"{name}: time against {tool}", ours.took, results[tool].took, goals.get(tool))
+    if released := results.get(RELEASED):
+        # `./dev check upgrade` builds earlier releases without optimization, which could hide slower SQL in this one.
+        what = f"{name}: the same without the clients' processor time ({ms(ours.client_time)} and {ms(released.client_time)})"
+        bench.ratio(what, ours.took - ours.client_time, released.took - released.client_time, TIMES_RELEASED)
 
 
 def url_of(postgres: Postgres, database: str) -> str:

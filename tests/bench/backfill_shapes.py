@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 NOTHING, PLAIN, PGROLL, SYZYGY = "no migration", "plain statement", "pgroll", "**Syzygy**"
+RELEASED = "the earlier release"
 _FILL = "UPDATE orders SET cents = amount * 100 WHERE cents IS NULL"
 
 
@@ -35,7 +36,7 @@ class Shape:
         ]
 
 
-FILL = Shape("fill", tools=(NOTHING, PLAIN, SYZYGY, PGROLL))
+FILL = Shape("fill", tools=(NOTHING, PLAIN, SYZYGY, RELEASED, PGROLL))
 LARGE = Shape("ten million rows", tools=(SYZYGY,), rows=10_000_000)
 SHAPES = (
     FILL,

@@ -1,27 +1,32 @@
 """`split` of a long branch on a long history, beside `check` of the result. Each figure is the median processor time of several runs."""
 
 import os
-import statistics
 import subprocess
+from dataclasses import dataclass
 from pathlib import Path
 
 from figures import Bench, Failed
 from servers import environment
 
-HISTORY, BRANCH, RUNS = 3000, 50, 3
+HISTORY, BRANCH = 3000, 50
 GOAL_TIMES, GOAL_MEGABYTES = 3, 100
 CHANGES = {"indexes": "CREATE INDEX t{0}_n ON t{0} (n);\n", "renames": "ALTER TABLE t{0} RENAME name TO title;\n"}
 
 
-def measure(bench: Bench, root: Path, command: str) -> tuple[float, float]:
-    """Seconds of processor time, and the peak of its memory in megabytes."""
+@dataclass(frozen=True)
+class Usage:
+    seconds: float  # of processor time
+    megabytes: float  # at the peak
+
+
+def measure(bench: Bench, root: Path, command: str) -> Usage:
     log = root.with_suffix(".log")
     with log.open("w") as output:
         process = subprocess.Popen([bench.build / "client/cli/syzygy", command], cwd=root, env=environment(), stdout=output, stderr=output)
     _, process.returncode, usage = os.wait4(process.pid, 0)
     if process.returncode != 0:
         raise Failed(f"syzygy {command} failed: {log.read_text()}")
-    return usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024
+    return Usage(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024)
 
 
 def split_branch(bench: Bench, change: str) -> None:
@@ -34,13 +39,14 @@ def split_branch(bench: Bench, change: str) -> None:
         subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words], cwd=root, check=True)
     for n in range(1, BRANCH + 1):
         (root / f"m/{history + n:04}_change.sql").write_text(CHANGES[change].format(n))
-    runs = []
-    for _ in range(1 if bench.quick else RUNS):
+
+    def split_again() -> Usage:
         for steps in root.glob("m/*.steps"):
             steps.unlink()
-        runs.append((*measure(bench, root, "split"), measure(bench, root, "check")[0]))
-    split, megabytes, check = (statistics.median(values) for values in zip(*runs, strict=True))
-    bench.raw[f"branch {change}"] = {"split": split * 1e9, "check": check * 1e9}
+        return measure(bench, root, "split")
+
+    usage = bench.medians(f"branch {change}", {"split": split_again, "check": lambda: measure(bench, root, "check")})
+    split, megabytes, check = usage["split"].seconds, usage["split"].megabytes, usage["check"].seconds
     bench.line(
         f"`split` of {BRANCH} {change} after {history:,} files; `check` takes {check:.2f} s",
         f"{split:.2f} s ({split / check:.1f} times), {megabytes:.0f} MB",

@@ -1,7 +1,6 @@
 """How long the command line takes: `migrate` beside psql, `lint` beside squawk."""
 
 import os
-import shutil
 import subprocess
 import time
 
@@ -59,19 +58,17 @@ def lint(bench: Bench) -> None:
     files, root = 1_000 if bench.quick else 10_000, bench.directory / "lint"
     root.mkdir()
     try:
-        samples = bench.raw["lint"] = lint_bench.measure(bench.build / "client/cli/syzygy", root, files, 1 if bench.quick else 3)
+        seconds = bench.medians("lint", lint_bench.linters(bench.build / "client/cli/syzygy", root, files))
     except RuntimeError as error:
         raise Failed(str(error)) from error
-    finally:
-        shutil.rmtree(root)
-    ours, theirs = (min(samples[name])[0] for name in ("syzygy", "squawk"))
+    ours, theirs = (seconds[name].processor for name in ("syzygy", "squawk"))
     each = 1e6 / (files * lint_bench.STATEMENTS)
     bench.line(
         f"`squawk` on {files:,} files of {lint_bench.STATEMENTS} statements", f"{theirs:.2f} s", f"{theirs * each:.1f} µs a statement"
     )
     bench.line(
         "`syzygy lint` on the same (processor time, one core)",
-        f"{ours:.2f} s",
+        f"{ours:.2f} s ({ours / theirs:.2f} times)",
         f"{ours * each:.1f} µs a statement",
         f"≤ {files / 10_000 * 3:g} s, ≤ squawk / 3",
         ours <= files / 10_000 * 3 and 3 * ours <= theirs,

@@ -1,18 +1,18 @@
 """Syzygy, golang-migrate and dbmate at a distance from the database, while the application is next to it."""
 
 import json
-import statistics
 import subprocess
 import sys
 import time
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from figures import MS, Bench, Failed, ms
 from servers import Daemon, Postgres, Process, run
-from stall_row import STALL_TABLES
+from stall_row import STALL_TABLES, table_size
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay and the pinned tools of the end-to-end tests
 
@@ -54,22 +54,21 @@ def distance(bench: Bench) -> None:
         Postgres(bench) as postgres,
         closing(Relay(postgres.port, ROUND_TRIP_MS / 1000)) as relay,
     ):
-        ports = {**dict.fromkeys((*PEERS, SYZYGY), relay.port), SYZYGY_LOCAL: postgres.port}
+        ports = dict.fromkeys((*PEERS, SYZYGY), relay.port) | ({} if bench.page else {SYZYGY_LOCAL: postgres.port})
         projects = {tool: _project(bench, daemon, postgres, tool, f"distance{n}", ports[tool]) for n, tool in enumerate(ports)}
         run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
-        samples: dict[str, dict[str, list[int]]] = {tool: {WAIT: [], MANY: [], NOTHING: []} for tool in projects}
-        repetitions = 1 if bench.quick else 5
-        for _ in range(repetitions):  # the tools take turns, so that noise is spread over them
-            for tool, project in projects.items():
-                samples[tool][WAIT].append(_longest_wait(bench, project))
-        for tool, project in projects.items():
-            for n in range(SMALL_MIGRATIONS):
-                project.add(f"ALTER TABLE customers ADD COLUMN small_{n} int;\n")
-            samples[tool][MANY].append(project.migrate())
-            samples[tool][NOTHING] += [project.migrate() for _ in range(repetitions)]
-            _check_applied(postgres, project, repetitions * 10 + SMALL_MIGRATIONS)
-    bench.raw["stall distance"] = samples
-    _report(bench, {tool: {column: statistics.median(values) for column, values in row.items()} for tool, row in samples.items()})
+        medians = bench.medians("stall distance", {tool: partial(_run, bench, project) for tool, project in projects.items()})
+        for project in projects.values():
+            _check_applied(postgres, project, bench.runs * (SMALL_MIGRATIONS + (0 if bench.page else 10)))
+    _report(bench, medians)
+
+
+def _run(bench: Bench, project: Project) -> dict[str, float]:
+    for _ in range(SMALL_MIGRATIONS):
+        project.add(f"ALTER TABLE customers ADD COLUMN small_{project.files} int;\n")
+    if bench.page:
+        return {MANY: project.migrate()}
+    return {MANY: project.migrate(), NOTHING: project.migrate(), WAIT: _longest_wait(bench, project)}
 
 
 def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, database: str, port: int) -> Project:
@@ -90,7 +89,7 @@ def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, databa
     project = Project(directory, command, direct_url, _dbmate_file if tool == "dbmate" else _up_file)
     project.add("SELECT 1;\n")
     project.migrate()
-    (daemon.root / "tables.sql").write_text(STALL_TABLES)
+    (daemon.root / "tables.sql").write_text(STALL_TABLES.format(rows=table_size(bench)))
     run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", daemon.root / "tables.sql", direct_url)
     return project
 
@@ -106,7 +105,13 @@ def _dbmate_file(number: int, sql: str) -> tuple[str, str]:
 def _longest_wait(bench: Bench, project: Project) -> int:
     project.add("".join(f"ALTER TABLE orders ADD COLUMN extra_{project.files}_{n} int;\n" for n in range(10)))
     with Process(
-        bench.program("stall_bench"), project.direct_url, QUERIES_PER_SECOND, 0, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+        bench.program("stall_bench"),
+        project.direct_url,
+        QUERIES_PER_SECOND,
+        0,
+        table_size(bench),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
     ) as load:
         if load.line() != "ready":
             raise Failed("stall_bench failed")
@@ -127,12 +132,14 @@ def _report(bench: Bench, medians: dict[str, dict[str, float]]) -> None:
     def text(column: str, nanoseconds: float) -> str:
         return ms(nanoseconds) if column == WAIT else f"{nanoseconds / 1e9:.2f} s"
 
-    for column in (WAIT, MANY, NOTHING):
-        goal = min(medians[peer][column] for peer in PEERS)
+    columns = list(medians[SYZYGY])
+    for column in columns:
+        goal = best = min(medians[peer][column] for peer in PEERS)
         if column == WAIT:
             goal = min(goal, medians[SYZYGY_LOCAL][column]) + 20 * MS
         ours = medians[SYZYGY][column]
         bench.line(f"{ROUND_TRIP_MS} ms away, {column}: {SYZYGY}", text(column, ours), "", f"≤ {text(column, goal)}", ours <= goal)
-    table = [f"| {ROUND_TRIP_MS} ms round trip | {WAIT} | {MANY} | {NOTHING} |", "|---|---|---|---|"]
+        bench.ratio(f"{ROUND_TRIP_MS} ms away, {column}: against the better of {' and '.join(PEERS)}", ours, best)
+    table = [f"| {ROUND_TRIP_MS} ms round trip | {' | '.join(columns)} |", "|---|" + "---|" * len(columns)]
     table += [f"| {tool} | {' | '.join(text(*cell) for cell in row.items())} |" for tool, row in medians.items()]
     bench.headline = "\n".join([bench.headline, "", *table]).lstrip()

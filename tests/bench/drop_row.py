@@ -1,13 +1,14 @@
 """A column is dropped under load, with and without `keep_dropped`, and then restored."""
 
-import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import partial
 
-from figures import MS, Bench, Failed, ms
+from figures import MS, Bench, Failed
 from key_row import read_waits
 from servers import Postgres, Process, run, until
 
@@ -28,28 +29,38 @@ SCRIPTS = {
 @dataclass(frozen=True)
 class DropFigures:
     took: int
-    waits: list[int]
+    longest_wait: int
 
 
 class Users:
-    """A fresh copy of the table, with one migration pending."""
+    """A database with the table, and its migrations."""
 
-    def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int, pending: str = "ALTER TABLE users DROP COLUMN fax;") -> None:
+    def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
+        self.bench, self.name = bench, name
         self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
         self.url = f"{postgres.url.rsplit('/', 1)[0]}/{name}?sslmode=disable"
         self.root = bench.directory / name
         self.migrations = self.root / "migrations"
         self.migrations.mkdir(parents=True)
         (self.migrations / "0001_users.sql").write_text(SCHEMA)
-        run(postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {name}", postgres.url)
+
+    def create(self) -> "Users":
+        run(self.postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {self.name}", self.postgres.url)
         self.migrate()
         self.psql(
-            f"INSERT INTO users (id, name, fax) SELECT id, 'user ' || id, {FAX} FROM generate_series(1, {rows}) id",
-            f"SELECT setval('users_id_seq', {rows})",
+            f"INSERT INTO users (id, name, fax) SELECT id, 'user ' || id, {FAX} FROM generate_series(1, {self.rows}) id",
+            f"SELECT setval('users_id_seq', {self.rows})",
             "VACUUM ANALYZE",
-            "CHECKPOINT",
         )
-        (self.migrations / "0002_fax.sql").write_text(pending)
+        return self
+
+    @contextmanager
+    def copy(self, pending: str = "ALTER TABLE users DROP COLUMN fax;") -> Iterator["Users"]:
+        """A fresh copy, with one migration pending."""
+        with self.postgres.copy_of(self.name) as database:
+            users = Users(self.bench, self.postgres, database, self.rows)
+            (users.migrations / "0002_fax.sql").write_text(pending)
+            yield users
 
     def psql(self, *statements: str) -> str:
         commands = [word for statement in statements for word in ("-c", statement)]
@@ -63,6 +74,17 @@ class Users:
 
     def restore(self) -> None:
         run(self.program, "dropped", "restore", "users.fax", "--database", self.url)
+
+    def require_restored(self) -> None:
+        if (found := int(self.psql(f"SELECT count(*) FROM users WHERE fax = {FAX}"))) != self.rows:
+            raise Failed(f"{self.rows - found} values were not restored")
+
+    def measure_idle(self, name: str, took: int) -> int:
+        """Prints and returns the longest wait without a migration, which grows with the time observed."""
+        with self.copy() as users:
+            idle = users.measure(partial(time.sleep, took / 1e9))
+        self.bench.wait(f"{name}: no migration, for as long", idle.longest_wait, idle.took)
+        return idle.longest_wait
 
     def measure(self, work: Callable[[], None]) -> DropFigures:
         scripts = []
@@ -88,33 +110,30 @@ class Users:
         log.unlink()
         if not waits:
             raise Failed("no query of the application ran meanwhile")
-        return DropFigures(took, waits)
+        return DropFigures(took, max(waits))
+
+
+def _drop_without_copy(template: Users) -> dict[str, DropFigures]:
+    with template.copy() as users:
+        return {"without a copy": users.measure(users.migrate)}
+
+
+def _drop_and_restore(template: Users) -> dict[str, DropFigures]:
+    with template.copy() as users:
+        kept = users.measure(lambda: users.migrate("--keep-dropped", "7d"))
+        restored = users.measure(users.restore)
+        users.require_restored()
+    return {"**with keep_dropped**": kept, "**dropped restore**": restored}
 
 
 def drop(bench: Bench) -> None:
-    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
     with Postgres(bench) as postgres:
-        without = Users(bench, postgres, "without_copy", rows)
-        plain = without.measure(without.migrate)
-        users = Users(bench, postgres, "with_copy", rows)
-        kept = users.measure(lambda: users.migrate("--keep-dropped", "7d"))
-        restored = users.measure(users.restore)
-        if (found := int(users.psql(f"SELECT count(*) FROM users WHERE fax = {FAX}"))) != rows:
-            raise Failed(f"{rows - found} values were not restored")
-        users.psql("VACUUM", "CHECKPOINT")
-        # The longest wait grows with the time observed.
-        idle_as_drop, idle_as_restore = (users.measure(lambda one=one: time.sleep(one.took / 1e9)) for one in (kept, restored))
-
-    def line(name: str, figures: DropFigures, idle: DropFigures | None = None) -> None:
-        bench.raw.setdefault("drop", {})[name] = asdict(figures)
-        cells = f"drop a column, {rows:,} rows: {name}", f"longest wait {ms(max(figures.waits))}", f"took {figures.took / 1e9:.2f} s"
-        if idle is None:
-            return bench.line(*cells)
-        limit = max(idle.waits) + EXTRA_WAIT
-        return bench.line(*cells, f"≤ {ms(limit)}", max(figures.waits) <= limit)
-
-    line("no migration, for as long as the drop", idle_as_drop)
-    line("without a copy", plain)
-    line("**with keep_dropped**", kept, idle_as_drop)
-    line("no migration, for as long as the restore", idle_as_restore)
-    line("**dropped restore**", restored, idle_as_restore)
+        template = Users(bench, postgres, "users", bench.rows(ROWS)).create()
+        tools = {"kept": partial(_drop_and_restore, template)}
+        if not bench.page:
+            tools["plain"] = partial(_drop_without_copy, template)
+        for tool, steps in bench.medians("drop", tools).items():
+            for step, figures in steps.items():
+                name = f"drop a column, {template.rows:,} rows, {step}"
+                limit = template.measure_idle(name, figures.took) + EXTRA_WAIT if tool == "kept" and not bench.page else None
+                bench.wait(name, figures.longest_wait, figures.took, limit)

@@ -1,8 +1,16 @@
 """What every row is given, and where it leaves its figures."""
 
+import os
+import statistics
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, is_dataclass, replace
 from pathlib import Path
+from typing import Any, TypeVar
 
 MS = 1e6  # nanoseconds
+RUNS = 3
+
+Figure = TypeVar("Figure")
 
 
 class Failed(Exception):
@@ -19,12 +27,39 @@ def ms(nanoseconds: float) -> str:
     return f"{value:.2f} ms" if value < 10 else f"{value:.1f} ms" if value < 100 else f"{value:.0f} ms"
 
 
+def times_of(ours: float, theirs: float) -> str:
+    return f"{ours / theirs:.3g} times" if theirs > 0 else "too short to compare"
+
+
+def take_turns(tools: Mapping[str, Callable[[], Figure]], runs: int) -> dict[str, list[Figure]]:
+    """The tools alternate, so that a slow minute of the machine, or a server that has no WAL files to reuse yet, costs each at most one run."""
+    turns = [{tool: measure() for tool, measure in tools.items()} for _ in range(runs)]
+    return {tool: [turn[tool] for turn in turns] for tool in tools}
+
+
+def median(runs: list[Any]) -> Any:
+    """Of numbers, or of each field of dataclasses or dictionaries. None if a run has no figure."""
+    if None in runs:
+        return None
+    if is_dataclass(runs[0]):
+        return replace(runs[0], **median([vars(run) for run in runs]))
+    if isinstance(runs[0], dict):
+        return {key: median([run[key] for run in runs]) for key in runs[0]}
+    return statistics.median(runs)
+
+
+@dataclass
 class Bench:
-    def __init__(self, build: Path, directory: Path, quick: bool, only: str = "") -> None:
-        self.build, self.directory, self.quick, self.only = build, directory, quick, only
-        self.raw = {}
-        self.lines = []
-        self.headline = ""  # a line for the README
+    build: Path
+    directory: Path
+    quick: bool
+    only: str = ""
+    page: bool = False  # only the lines of docs/performance.md, at its sizes
+    runs: int = RUNS
+    released: Path | None = None  # the `syzygy` of an earlier release
+    raw: dict[str, Any] = field(default_factory=dict)
+    lines: list[tuple[str, ...]] = field(default_factory=list)
+    headline: str = ""  # a line for the README
 
     def program(self, name: str) -> Path:
         program = self.build / "tests/bench" / name
@@ -34,6 +69,29 @@ class Bench:
 
     def times(self, wanted: int) -> int:
         return max(3, wanted // 10) if self.quick else wanted
+
+    def rows(self, wanted: int) -> int:
+        """The size of a table."""
+        return int(os.environ.get("SYZYGY_BENCH_ROWS", self.times(wanted)))
+
+    def medians(self, name: str, tools: Mapping[str, Callable[[], Figure]]) -> dict[str, Figure]:
+        """Measures each tool `runs` times. --json has every run under `name`."""
+        runs = self.raw[name] = take_turns(tools, self.runs)
+        return {tool: median(figures) for tool, figures in runs.items()}
+
+    def ratio(self, what: str, ours: float, theirs: float, limit: float | None = None) -> None:
+        if limit is None:
+            self.line(what, times_of(ours, theirs))
+        else:
+            self.line(what, times_of(ours, theirs), "", f"≤ {limit:g} times", ours <= limit * theirs)
+
+    def wait(self, what: str, longest: float, took: float, limit: float | None = None) -> None:
+        """The line of a migration under load. `limit` is the goal for the longest wait."""
+        cells = what, f"longest wait {ms(longest)}", f"took {took / 1e9:.2f} s"
+        if limit is None:
+            self.line(*cells)
+        else:
+            self.line(*cells, f"≤ {ms(limit)}", longest <= limit)
 
     def line(self, what: str, p50: str = "", p99: str = "", goal: str = "", met: bool | None = None) -> None:
         verdict = "" if met is None else "met" if met else "**missed**"

@@ -7,9 +7,9 @@ the git processes that they start. psql runs each file in a transaction, if it c
 import os
 import re
 import resource
-import statistics
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 from figures import Bench, Failed
@@ -21,7 +21,6 @@ sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the corpus
 from tests.corpus import projects
 from tests.corpus.checkout import Checkout
 
-RUNS = 3
 GOAL_SECONDS = 2
 NEW_FILE = "20990101000000_change.sql"
 CHANGES = {
@@ -55,18 +54,18 @@ def one_new_file(bench: Bench) -> None:
     checkout = check_out(bench, "history-commands")
     syzygy, file = bench.build / "client/cli/syzygy", Path(checkout.directory, NEW_FILE)
     check: list[str | Path] = [syzygy, "check", "--base", "HEAD"]
-    raw = bench.raw["history commands"] = {}
-    for change, sql in CHANGES.items():
-        (checkout.root / file).write_text(sql)
-        seconds: dict[str, list[float]] = {"`check`": [], "`split`": [], "`check` after `split`": []}
-        for _ in range(RUNS):
-            seconds["`check`"].append(processor_seconds(check, checkout.root, (0, 65)))
-            seconds["`split`"].append(processor_seconds([syzygy, "split", file], checkout.root))
-            seconds["`check` after `split`"].append(processor_seconds(check, checkout.root))
-            (checkout.root / file).with_suffix(".steps").unlink(missing_ok=True)
-        for command, values in seconds.items():
-            median = statistics.median(values)
-            raw[f"{command}: {change}"] = median * 1e9
+
+    def check_unsplit() -> float:
+        (checkout.root / file).with_suffix(".steps").unlink(missing_ok=True)
+        return processor_seconds(check, checkout.root, (0, 65))
+
+    commands = {"`check`": check_unsplit}
+    if not bench.page:
+        commands["`split`"] = partial(processor_seconds, [syzygy, "split", file], checkout.root)
+        commands["`check` after `split`"] = partial(processor_seconds, check, checkout.root)
+    for change in ("a new column",) if bench.page else CHANGES:
+        (checkout.root / file).write_text(CHANGES[change])
+        for command, median in bench.medians(f"history commands, {change}, in seconds", commands).items():
             what = f"{command}, {change} after {len(checkout.migrations):,} files"
             bench.line(what, f"{median:.2f} s", goal=f"< {GOAL_SECONDS} s", met=median < GOAL_SECONDS)
 
@@ -82,15 +81,14 @@ def whole_history(bench: Bench) -> None:
     setup.write_text(checkout.project.setup_sql)
     script.write_text("".join(for_psql(one.sql) for one in checkout.migrations))
     migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", checkout.root / checkout.directory]
-    seconds: dict[str, list[float]] = {"psql": [], "syzygy": []}
-    for _ in range(1 if bench.quick else RUNS):
-        for name, values in seconds.items():
-            with Postgres(bench) as postgres:  # roles belong to the server
-                psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1", postgres.url, "-f"]
-                timed([*psql, setup], 0, output)
-                values.append(timed([*psql, script] if name == "psql" else [*migrate, "--database", postgres.url], 0, output))
-    theirs, ours = (statistics.median(values) for values in seconds.values())
-    bench.raw["history database"] = {"psql": theirs * 1e9, "syzygy": ours * 1e9}
+
+    def once(name: str) -> float:
+        with Postgres(bench) as postgres:  # roles belong to the server
+            psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1", postgres.url, "-f"]
+            timed([*psql, setup], 0, output)
+            return timed([*psql, script] if name == "psql" else [*migrate, "--database", postgres.url], 0, output)
+
+    theirs, ours = bench.medians("history database, in seconds", {name: partial(once, name) for name in ("psql", "syzygy")}).values()
     bench.line(
         f"a new database from {len(checkout.migrations):,} files; one psql process takes {theirs:.1f} s",
         f"{ours:.1f} s ({ours / theirs:.1f} times)",

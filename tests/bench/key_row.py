@@ -3,19 +3,19 @@
 The application repeats each write in a control table that no migration touches, so that every row can be compared afterwards.
 """
 
-import os
 import signal
 import subprocess
 import time
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from figures import MS, Bench, Failed, ms
+from figures import MS, Bench, Failed
 from servers import Postgres, Process, run, until
 
 ROWS = 5_000_000  # of orders; each referencing table has a fifth as many. SYZYGY_BENCH_ROWS overrides it.
+PAGE_ROWS = 500_000
 TRANSACTIONS_PER_SECOND = 100
 EXTRA_WAIT = 20 * MS  # the goal
 
@@ -47,11 +47,11 @@ SCRIPTS = {
 @dataclass(frozen=True)
 class KeyFigures:
     took: int
-    waits: list[int]
+    longest_wait: int
 
 
 class Shop:
-    """A fresh copy of the tables."""
+    """A database with the tables, and its migrations."""
 
     def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
         self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
@@ -61,16 +61,17 @@ class Shop:
         self.migrations.mkdir(parents=True)
         (self.migrations / "0001_shop.sql").write_text(SCHEMA)
         self.migrate: list[object] = [self.program, "migrate", "--local", "--database", self.url, "--dir", self.migrations]
-        run(postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {name}", postgres.url)
+
+    def create(self) -> None:
+        run(self.postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {self.root.name}", self.postgres.url)
         run(*self.migrate)
         self.psql(
             "SET session_replication_role = replica",  # skips the checks of the foreign keys
-            f"INSERT INTO orders (amount) SELECT n % 1000 FROM generate_series(1, {rows}) n",
+            f"INSERT INTO orders (amount) SELECT n % 1000 FROM generate_series(1, {self.rows}) n",
             *(f"INSERT INTO {table} SELECT id, amount FROM orders WHERE id % 5 = 0" for table in ("items", "payments")),
             *(f"CREATE TABLE {table}_control AS TABLE {table}" for table in TABLES),
             "CREATE INDEX ON orders_control (id)",
             "VACUUM ANALYZE",
-            "CHECKPOINT",
         )
 
     def psql(self, *statements: str) -> str:
@@ -118,7 +119,7 @@ class Shop:
             load.child.send_signal(signal.SIGALRM)  # as if its time were over
             if load.child.wait() != 0:
                 raise Failed("a query of the application failed")
-        return KeyFigures(took, read_waits(next(self.root.glob("waits.*"))))
+        return KeyFigures(took, max(read_waits(next(self.root.glob("waits.*")))))
 
     def differing_rows(self) -> int:
         pairs = [pair for table in TABLES for pair in ((table, table, f"{table}_control"), (table, f"{table}_control", table))]
@@ -135,26 +136,25 @@ def read_waits(log: Path) -> list[int]:
 
 
 def key(bench: Bench) -> None:
-    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
+    rows = bench.rows(PAGE_ROWS if bench.page else ROWS)
+    name, limit = f"key to bigint, {rows:,} rows", None
     with Postgres(bench) as postgres:
 
-        def measure(name: str, work: Callable[[Shop], None]) -> KeyFigures:
-            shop = Shop(bench, postgres, name, rows)
-            figures = shop.measure(partial(work, shop))
-            if differing := shop.differing_rows():
-                raise Failed(f"{name}: {differing} rows differ")
-            run(postgres.bin / "psql", "-Xq", "-c", f"DROP DATABASE {name} WITH (FORCE)", postgres.url)
-            bench.raw.setdefault("key", {})[name] = asdict(figures)
+        def measure(work: Callable[[Shop], None]) -> KeyFigures:
+            with postgres.copy_of("shop") as database:
+                shop = Shop(bench, postgres, database, rows)
+                figures = shop.measure(partial(work, shop))
+                if differing := shop.differing_rows():
+                    raise Failed(f"{work.__name__}: {differing} rows differ")
             return figures
 
-        online = measure("online", Shop.split_and_migrate)
-        idle = measure("idle", lambda _: time.sleep(online.took / 1e9))  # the longest wait grows with the time observed
-        plain = measure("plain", Shop.alter)
-
-    def cells(name: str, figures: KeyFigures) -> tuple[str, str, str]:
-        return f"key to bigint, {rows:,} rows: {name}", f"longest wait {ms(max(figures.waits))}", f"took {figures.took / 1e9:.1f} s"
-
-    limit = max(idle.waits) + EXTRA_WAIT
-    bench.line(*cells("no migration", idle))
-    bench.line(*cells("plain ALTER", plain))
-    bench.line(*cells("**Syzygy**, killed once", online), f"≤ {ms(limit)}", max(online.waits) <= limit)
+        Shop(bench, postgres, "shop", rows).create()
+        tools = {"online": partial(measure, Shop.split_and_migrate), "plain": partial(measure, Shop.alter)}
+        online, plain = bench.medians("key", tools).values()
+        if not bench.page:
+            idle = measure(lambda _: time.sleep(online.took / 1e9))  # the longest wait grows with the time observed
+            bench.wait(f"{name}: no migration", idle.longest_wait, idle.took)
+            limit = idle.longest_wait + EXTRA_WAIT
+    bench.wait(f"{name}: plain ALTER", plain.longest_wait, plain.took)
+    bench.wait(f"{name}: **Syzygy**, killed once", online.longest_wait, online.took, limit)
+    bench.ratio(f"{name}: time against the plain ALTER", online.took, plain.took)

@@ -2,7 +2,7 @@
 """lint_bench.py SYZYGY [FILES] [RUNS]: linting FILES migrations (10,000) of 20 statements beside squawk, on one core. A row of ./dev bench.
 
 Both read the same directory and print their findings as they print them to people, with the line and a caret, to a file. They take turns
-for RUNS rounds (3), each bound to one core; the figure is the best processor time of the whole process, user and system, so that
+for RUNS rounds (3), each bound to one core; the figure is the median processor time of the whole process, user and system, so that
 neighbours on the machine do not count. No statement equals another one. squawk's binary comes with the package squawk-cli of Python's
 index, into build/squawk, once.
 """
@@ -13,11 +13,21 @@ import sys
 import tempfile
 import time
 import venv
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+
+from figures import RUNS, median, take_turns
 
 STATEMENTS = 20
 SQUAWK = "squawk-cli==2.70.0"
+
+
+@dataclass(frozen=True)
+class Seconds:
+    processor: float
+    clock: float
 
 
 def statements(file: int) -> Iterator[str]:
@@ -53,8 +63,7 @@ def squawk() -> Path:
     return program
 
 
-def once(command: list[str | Path], directory: Path, findings: Path) -> tuple[float, float]:
-    """Seconds of processor time, and on the clock."""
+def once(command: list[str | Path], directory: Path, findings: Path) -> Seconds:
     with open(findings, "wb") as output:
         began = time.monotonic()
         child = subprocess.Popen(["taskset", "-c", "0", *command], stdout=output, stderr=subprocess.STDOUT, cwd=directory)
@@ -63,37 +72,34 @@ def once(command: list[str | Path], directory: Path, findings: Path) -> tuple[fl
         clock = time.monotonic() - began
     if child.returncode != 1 or os.path.getsize(findings) < 1000:
         raise RuntimeError(f"{command[0]} ended with {child.returncode} and wrote {os.path.getsize(findings)} bytes")
-    return used.ru_utime + used.ru_stime, clock
+    return Seconds(used.ru_utime + used.ru_stime, clock)
 
 
-def measure(syzygy: str | Path, scratch: str | Path, files: int, runs: int) -> dict[str, list[tuple[float, float]]]:
-    """{"syzygy": [(processor, clock), ...], "squawk": [...]}, in seconds."""
+def linters(syzygy: str | Path, scratch: str | Path, files: int) -> dict[str, Callable[[], Seconds]]:
+    """Writes the migrations, and returns the measurements of "syzygy" and "squawk"."""
     directory = Path(scratch) / "migrations"
     directory.mkdir()
     for file in range(files):
         (directory / f"{file + 1:05}_step.sql").write_text("-- syzygy:no-transaction\n" + "\n".join(statements(file)) + "\n")
     commands = {"syzygy": [syzygy, "lint", "."], "squawk": [squawk(), "*.sql"]}
-    samples = {name: [] for name in commands}
-    for _ in range(runs):
-        for name, command in commands.items():
-            samples[name].append(once(command, directory, Path(scratch) / "findings"))
-    return samples
+    return {name: partial(once, command, directory, Path(scratch) / "findings") for name, command in commands.items()}
 
 
 def main() -> int:
     if len(sys.argv) < 2:
         print(__doc__, file=sys.stderr)
         return 2
-    files, runs = (int(sys.argv[i]) if len(sys.argv) > i else default for i, default in ((2, 10_000), (3, 3)))
+    files, runs = (int(sys.argv[i]) if len(sys.argv) > i else default for i, default in ((2, 10_000), (3, RUNS)))
     with tempfile.TemporaryDirectory() as scratch:
-        samples = measure(os.path.abspath(sys.argv[1]), scratch, files, runs)
-    for name, taken in samples.items():
-        processor, clock = min(taken)
+        samples = take_turns(linters(os.path.abspath(sys.argv[1]), scratch, files), runs)
+    medians = {name: median(taken) for name, taken in samples.items()}
+    for name, seconds in medians.items():
+        processor, clock = seconds.processor, seconds.clock
         print(
             f"{name:8} {processor:6.2f} s of processor time ({clock:.2f} s on the clock), "
             f"{processor / (files * STATEMENTS) * 1e6:.1f} us a statement"
         )
-    print(f"squawk takes {min(samples['squawk'])[0] / min(samples['syzygy'])[0]:.1f} times as long")
+    print(f"squawk takes {medians['squawk'].processor / medians['syzygy'].processor:.1f} times as long")
     return 0
 
 

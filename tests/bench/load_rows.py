@@ -126,7 +126,7 @@ def crowd(bench: Bench) -> None:
     )
 
 
-def joins(bench: Bench) -> None:
+def _join(bench: Bench) -> dict[str, float]:
     with Daemon(bench, "joins") as daemon:
         done = subprocess.run(
             [bench.program("load_bench"), "joins", daemon.grpc, "1" if bench.quick else "5"],
@@ -136,12 +136,17 @@ def joins(bench: Bench) -> None:
         )
     if done.returncode != 0:
         raise Failed("load_bench failed")
-    result = bench.raw["joins"] = json.loads(done.stdout)
-    rate = result["joins"] / result["seconds"]
+    result = json.loads(done.stdout)
+    return {"per_second": result["joins"] / result["seconds"], "p99": percentile(result["latencies"], 99)}
+
+
+def joins(bench: Bench) -> None:
+    result = bench.medians("joins", {"syzygy": lambda: _join(bench)})["syzygy"]
+    rate = result["per_second"]
     bench.line(
         "joins of 1,000 targets, acknowledged as durable",
         f"{rate:,.0f} /s",
-        f"{ms(percentile(result['latencies'], 99))} each (256 in flight)",
+        f"{ms(result['p99'])} each (256 in flight)",
         "≥ 5,000 /s",
         rate >= 5_000,
     )

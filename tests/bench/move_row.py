@@ -1,21 +1,21 @@
 """Whole euros become cents in a new column, with copies in both directions: `syzygy split --reverse`, beside no migration and pgroll.
 
-Each tool starts the change under load, on a server of its own. While its triggers are in place, each release's writes are timed inside
+Each tool starts the change under load, in a copy of one database. While its triggers are in place, each release's writes are timed inside
 the server, so that no round trip hides their cost. The tool then completes the change without load, since that removes the column which
 the load uses. Its time is that of both parts.
 """
 
-import os
 import time
-from dataclasses import asdict, dataclass
-from pathlib import Path
+from dataclasses import dataclass
+from functools import partial
 
+import orders
 import pgroll_peer
-from backfill_row import measure, psql, url_of
+from backfill_row import available, measure, psql, url_of
 from backfill_shapes import NOTHING, PGROLL, SYZYGY
-from figures import Bench, Failed, ms
+from figures import Bench, Failed, ms, times_of
 from servers import Postgres, run
-from type_change_row import IDLE_SECONDS, TABLE
+from type_change_row import IDLE_SECONDS
 
 ROWS = 1_000_000  # SYZYGY_BENCH_ROWS overrides it
 SHARE_OF_PGROLL = 0.5  # the goal for the time
@@ -48,20 +48,20 @@ class Outcome:
 
 
 def move(bench: Bench) -> None:
-    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
-    names = [NOTHING, SYZYGY, *([PGROLL] if pgroll_peer.install(bench, "move") else [])]
-    results = {}
-    for number, name in enumerate(names):
-        with Postgres(bench) as postgres:  # on a shared server, later tools would reuse the WAL files that the first had to create
-            results[name] = _run(bench, postgres, f"move{number}", name, rows)
-    bench.raw["move"] = {name: asdict(outcome) for name, outcome in results.items()}
+    rows, names = bench.rows(ROWS), [NOTHING, *available(bench, "move", (SYZYGY, PGROLL))]
+    with Postgres(bench) as postgres:
+
+        def once(name: str) -> Outcome:
+            with postgres.copy_of(orders.TEMPLATE) as database:
+                return _run(bench, postgres, database, name, rows)
+
+        orders.load(bench, postgres, rows)
+        results = bench.medians("move", {name: partial(once, name) for name in names})
     _report(bench, f"euros to cents, {rows:,} rows", results)
 
 
 def _run(bench: Bench, postgres: Postgres, database: str, name: str, rows: int) -> Outcome:
-    psql(postgres, "postgres", f"CREATE DATABASE {database}")
     tool = _prepare(bench, postgres, database, name)
-    psql(postgres, database, f"INSERT INTO orders SELECT n, n % 10000, n FROM generate_series(1, {rows}) n", "VACUUM ANALYZE")
     started = measure(bench, postgres, database, tool.start, rows)
     writes = {
         f"{kind} of {release} code": _time_write(postgres, database, statement.format(column=column), path, min(rows, WRITES))
@@ -75,7 +75,7 @@ def _run(bench: Bench, postgres: Postgres, database: str, name: str, rows: int) 
     converted = int(psql(postgres, database, f"SELECT count(*) FROM orders WHERE {tool.final_column} >= id * 100"))
     if name != NOTHING and converted != rows:
         raise Failed(f"{name} converted {converted} of {rows} rows")
-    return Outcome(took, max(started.waits), writes)
+    return Outcome(took, started.longest_wait, writes)
 
 
 def _time_write(postgres: Postgres, database: str, statement: str, path: str, count: int) -> float:
@@ -87,45 +87,30 @@ def _time_write(postgres: Postgres, database: str, statement: str, path: str, co
 
 
 def _prepare(bench: Bench, postgres: Postgres, database: str, name: str) -> Tool:
-    """Creates the table."""
-    url, root = url_of(postgres, database), bench.directory / database
-    root.mkdir()
-    if name == SYZYGY:
-        return _split(bench.build / "client/cli/syzygy", url, root)
-    psql(postgres, database, TABLE)
-    if name == NOTHING:
-        return Tool(["sleep", IDLE_SECONDS], ["true"])
-    pgroll = pgroll_peer.program()
-    for command in pgroll_peer.preparation(pgroll, url, root):
-        run(*command)
-    start: list[object] = [*pgroll_peer.migration(pgroll, url, root, "cents")]
-    return Tool(start, [pgroll, "--postgres-url", url, "complete"], "_pgroll_new_amount", "public_1_change")
-
-
-def _split(syzygy: Path, url: str, root: Path) -> Tool:
-    migrate: list[object] = [syzygy, "migrate", "--local", "--database", url, "--dir", root]
-    (root / "0001_orders.sql").write_text(TABLE)
-    run(*migrate)
-    (root / "0002_cents.sql").write_text(CHANGE)
-    run(syzygy, "split", root / "0002_cents.sql", "--reverse", REVERSE)
+    if name == NOTHING:  # the page needs only the time of its writes
+        return Tool(["sleep", 0.1 if bench.page else IDLE_SECONDS], ["true"])
+    if name == PGROLL:
+        start = orders.with_pgroll(bench, postgres, database, "cents")
+        return Tool(start, pgroll_peer.completion(url_of(postgres, database)), "_pgroll_new_amount", "public_1_change")
+    migrate = orders.split(bench, postgres, database, CHANGE, "--reverse", REVERSE)
     return Tool([*migrate, "--pre-deploy"], migrate, "cents", final_column="cents")
 
 
 def _report(bench: Bench, row: str, results: dict[str, Outcome]) -> None:
     for name, outcome in results.items():
-        bench.line(f"{row}: {name}", f"longest wait {ms(outcome.longest_wait)}", f"took {outcome.took / 1e9:.1f} s")
+        if name != NOTHING or not bench.page:
+            bench.wait(f"{row}: {name}", outcome.longest_wait, outcome.took)
     ours, theirs = results[SYZYGY], results.get(PGROLL)
     for write, plain in results[NOTHING].writes.items():
         added = ours.writes[write] - plain
         cells = (f"{row}: {SYZYGY}, added to one {write}", f"{added:.1f} µs", f"{plain:.1f} µs without triggers")
         if theirs:
             limit = theirs.writes[write] - plain
-            bench.line(*cells, f"≤ {limit:.1f} µs ({PGROLL})", added <= limit)
+            bench.line(*cells, f"≤ {limit:.1f} µs ({PGROLL}; {times_of(added, limit)})", added <= limit)
         else:
             bench.line(*cells)
     if theirs:
-        share = ours.took / theirs.took
         against = f"{row}: {SYZYGY}, %s against {PGROLL}"
-        bench.line(against % "time", f"{share:.2f} times", "", f"≤ {SHARE_OF_PGROLL} times", share <= SHARE_OF_PGROLL)
+        bench.ratio(against % "time", ours.took, theirs.took, SHARE_OF_PGROLL)
         waits_less = ours.longest_wait <= theirs.longest_wait
         bench.line(against % "longest wait", ms(ours.longest_wait), "", f"≤ {ms(theirs.longest_wait)}", waits_less)

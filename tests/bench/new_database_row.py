@@ -4,7 +4,7 @@ The files are of the kind that an ORM writes: tables with keys and indexes, and 
 `migrate --local` with a schema file when nothing has changed. Each is the median of several runs on one server.
 """
 
-import statistics
+from functools import partial
 from pathlib import Path
 
 from figures import Bench, ms
@@ -12,7 +12,6 @@ from servers import Postgres
 from verify_row import timed
 
 FILES = 300
-RUNS = 7
 
 
 def migration(number: int) -> str:
@@ -38,28 +37,25 @@ def new_database(bench: Bench, fsync: bool) -> None:
     for number in range(FILES):
         (directory / f"{number + 1:04}_change.sql").write_text(migration(number))
     script.write_text("".join(f"BEGIN;\n{migration(number)}COMMIT;\n" for number in range(FILES)))
-    seconds: dict[str, list[float]] = {"psql": [], "syzygy": [], "unchanged": []}
     with Postgres(bench, fsync) as postgres:
         psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1"]
         migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", directory, "--database"]
 
-        def create(name: str) -> str:
-            timed([*psql, "-c", f"CREATE DATABASE {name}", postgres.url], 0, output)
-            return f"{postgres.url.rsplit('/', 1)[0]}/{name}"
+        def once(command: list[str | Path]) -> float:
+            with postgres.copy_of("template1") as database:
+                return timed([*command, f"{postgres.url.rsplit('/', 1)[0]}/{database}"], 0, output) * 1e9
 
-        for run in range(bench.times(RUNS)):
-            seconds["psql"].append(timed([*psql, "-f", script, create(f"psql_{run}")], 0, output))
-            url = create(f"syzygy_{run}")
-            seconds["syzygy"].append(timed([*migrate, url], 0, output))
-        with_file: list[str | Path] = ["env", f"XDG_CACHE_HOME={root}", *migrate, url, "--schema-file", root / "schema.txt"]
+        theirs, ours = bench.medians(name, {"psql": partial(once, [*psql, "-f", script]), "syzygy": partial(once, migrate)}).values()
+        bench.line(
+            f"a {name} from {FILES} files; one psql process takes {ms(theirs)}",
+            f"{ms(ours)} ({ours / theirs:.2f} times)",
+            goal="≤ 2 × psql",
+            met=ours <= 2 * theirs,
+        )
+        if bench.page:
+            return
+        timed([*migrate, postgres.url], 0, output)
+        with_file: list[str | Path] = ["env", f"XDG_CACHE_HOME={root}", *migrate, postgres.url, "--schema-file", root / "schema.txt"]
         first = timed(with_file, 0, output)
-        seconds["unchanged"] = [timed(with_file, 0, output) for _ in range(bench.times(RUNS))]
-    raw = bench.raw[name] = {tool: statistics.median(values) * 1e9 for tool, values in seconds.items()}
-    ratio = raw["syzygy"] / raw["psql"]
-    bench.line(
-        f"a {name} from {FILES} files; one psql process takes {ms(raw['psql'])}",
-        f"{ms(raw['syzygy'])} ({ratio:.1f} times)",
-        goal="≤ 2 × psql",
-        met=ratio <= 2,
-    )
-    bench.line(f"`migrate --local` with a current schema file; writing that file takes {ms(first * 1e9)}", ms(raw["unchanged"]))
+        unchanged = bench.medians(f"{name}, unchanged", {"syzygy": lambda: timed(with_file, 0, output) * 1e9})["syzygy"]
+    bench.line(f"`migrate --local` with a current schema file; writing that file takes {ms(first * 1e9)}", ms(unchanged))

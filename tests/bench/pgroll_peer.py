@@ -6,6 +6,7 @@ It keeps the old and the new form of a table side by side: what changes a column
 SYZYGY_BENCH_PGROLL names a pgroll program to measure instead of the pinned version.
 """
 
+import functools
 import json
 import os
 import sys
@@ -47,7 +48,7 @@ OPERATIONS = {
     "a wider integer": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount", "down": "amount"}},
     "cents": {"alter_column": {"table": "orders", "column": "amount", "type": "bigint", "up": "amount * 100", "down": "amount / 100"}},
 }
-COMPLETED = ("a column", "a filled column", "an index")
+COMPLETED = ("a column", "an index")
 
 
 def program() -> str:
@@ -56,16 +57,24 @@ def program() -> str:
     return os.environ.get("SYZYGY_BENCH_PGROLL") or pgroll()
 
 
-def install(bench: Bench, row: str) -> str | None:
-    """The program's path. The row's other lines do not need it."""
+@functools.cache
+def _try_install() -> str | None:
+    """Once for all rows, because even a failed attempt takes minutes."""
     from tests.e2e.support.tools import InstallError
 
     try:
         return program()
     except InstallError as error:
         print(error, file=sys.stderr)
-        bench.line(f"{row}: pgroll", "not measured", "could not be installed; build it, and set SYZYGY_BENCH_PGROLL")
         return None
+
+
+def install(bench: Bench, row: str) -> str | None:
+    """The program's path. The row's other lines do not need it."""
+    path = _try_install()
+    if path is None:
+        bench.line(f"{row}: pgroll", "not measured", "could not be installed; build it, and set SYZYGY_BENCH_PGROLL")
+    return path
 
 
 def preparation(program: str, url: str, directory: Path) -> "list[list[str]]":
@@ -78,3 +87,7 @@ def migration(program: str, url: str, directory: Path, what: str) -> "list[str]"
     file = directory / "1_change.json"
     file.write_text(json.dumps({"operations": [OPERATIONS[what]]}))
     return [program, "--postgres-url", url, "start", str(file), *(["--complete"] if what in COMPLETED else [])]
+
+
+def completion(url: str) -> list[object]:
+    return [program(), "--postgres-url", url, "complete"]

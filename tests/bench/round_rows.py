@@ -6,11 +6,12 @@ import os
 import subprocess
 import time
 
-from figures import Bench, Failed, ms, percentile
+from figures import Bench, Failed, ms, percentile, times_of
 from servers import STORES, Daemon, Etcd, Process, environment, free_port, until
 
 
-def barrier(bench: Bench, parties: int, rounds: int) -> None:
+def _barrier_percentiles(bench: Bench, parties: int, rounds: int) -> dict[int, dict[str, float]]:
+    """The p50 and p99 of each kind of server. barrier_bench alternates between them."""
     settle = 4_000 + 600 * parties  # microseconds, in which the others are counted
     with (
         Daemon(bench, "barrier") as daemon,
@@ -18,6 +19,7 @@ def barrier(bench: Bench, parties: int, rounds: int) -> None:
         Process(bench.program("barrier_bench"), "serve-floor", bench.directory / "floor", parties, stdout=subprocess.PIPE) as floor,
         Process(bench.program("barrier_bench"), "serve-grpc", stdout=subprocess.PIPE) as grpc,
     ):
+        floors = [] if bench.page else [f"floor=127.0.0.1:{floor.line()}", f"grpc=127.0.0.1:{grpc.line()}"]
         done = subprocess.run(
             [
                 bench.program("barrier_bench"),
@@ -25,8 +27,7 @@ def barrier(bench: Bench, parties: int, rounds: int) -> None:
                 *("--parties", str(parties)),
                 *("--rounds", str(bench.times(rounds))),
                 *("--settle-us", str(settle)),
-                f"floor=127.0.0.1:{floor.line()}",
-                f"grpc=127.0.0.1:{grpc.line()}",
+                *floors,
                 f"etcd=127.0.0.1:{etcd.port}",
                 f"syzygy={daemon.grpc}",
             ],
@@ -37,14 +38,18 @@ def barrier(bench: Bench, parties: int, rounds: int) -> None:
     if done.returncode != 0:
         raise Failed("barrier_bench failed")
     samples = json.loads(done.stdout)
-    bench.raw[f"barrier {parties}"] = samples
-    p50 = {kind: percentile(values, 50) for kind, values in samples.items()}
-    p99 = {kind: percentile(values, 99) for kind, values in samples.items()}
+    return {share: {kind: percentile(values, share) for kind, values in samples.items()} for share in (50, 99)}
+
+
+def barrier(bench: Bench, parties: int, rounds: int) -> None:
+    p50, p99 = bench.medians(f"barrier {parties}", {"all": lambda: _barrier_percentiles(bench, parties, rounds)})["all"].values()
     for kind, what in (("floor", "TCP and one fdatasync"), ("grpc", "gRPC, no store"), ("etcd", "etcd 3.4")):
-        bench.line(f"barrier of {parties}: {what}", ms(p50[kind]), ms(p99[kind]))
-    bound = 3 * (p50["floor"] + p50["grpc"])
+        if kind in p50:
+            bench.line(f"barrier of {parties}: {what}", ms(p50[kind]), ms(p99[kind]))
+    bound = p50["etcd"] if bench.page else 3 * (p50["floor"] + p50["grpc"])
     met = p50["syzygy"] <= min(bound, p50["etcd"]) and p99["syzygy"] <= p99["etcd"]
     bench.line(f"barrier of {parties}: **Syzygy**", ms(p50["syzygy"]), ms(p99["syzygy"]), f"etcd's, and p50 ≤ {ms(bound)}", met)
+    bench.line(f"barrier of {parties}: against etcd", times_of(p50["syzygy"], p50["etcd"]), times_of(p99["syzygy"], p99["etcd"]))
 
 
 def whole_round(bench: Bench, parties: int, rounds: int) -> None:

@@ -1,13 +1,19 @@
 #!/usr/bin/env python3
 """The benchmarks, as ./dev bench starts them: prints one Markdown table, with the machine that it comes from.
 
-  run.py BUILD [REGEX] [--only REGEX] [--json FILE] [--directory DIR] [--quick]
+  run.py BUILD [REGEX] [--page] [--runs N] [--only REGEX] [--json FILE] [--directory DIR] [--quick]
 
 REGEX selects rows by their name (--list shows them). Every row starts what it needs: a syzygyd with its embedded store, etcd,
 PostgreSQL, and the programs beside this file, which measure; here it is only started, sampled and put together. State, etcd's
 data and the floor's file stand below one directory (--directory, by default a new one in the temporary directory), so that all
 of them wait for the same disk. --quick measures a tenth as often, to see that everything runs. --only selects among the lines of "stall",
-which takes half an hour in all, and of "backfill": 'type change.*(psql|Syzygy)', 'UUID'.
+which takes half an hour for each run, and of "backfill": 'type change.*(psql|Syzygy)', 'UUID'.
+
+--page measures the lines of docs/performance.md, at its sizes. The rows of that page, and "history database", print the median of --runs
+runs. The other rows run once.
+
+  SYZYGY_RELEASED=PROGRAM   "backfill", "constant fill" and "type change" also measure this `syzygy` of an earlier release
+  SYZYGY_BENCH_ROWS=N       the size of the tables
 """
 
 import argparse
@@ -20,7 +26,9 @@ import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from collections.abc import Callable
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +37,7 @@ import branch_row
 import client_rows
 import distance_row
 import drop_row
+import fill_row
 import history_row
 import key_row
 import load_rows
@@ -43,7 +52,19 @@ import tenants_row
 import type_change_row
 import undo_row
 import verify_row
-from figures import Bench, Failed
+from figures import RUNS, Bench, Failed
+
+# The rows of docs/performance.md, by section.
+PAGE = (
+    *("stall", "stall distance"),
+    *("backfill", "constant fill", "django loop"),
+    *("type change", "key", "move", "table move"),
+    *("drop", "undo"),
+    *("history commands", "branch indexes", "branch renames", "lint", "drift"),
+    *("new database", "new database without fsync"),
+    "tenants",
+    *("barrier 100", "joins"),
+)
 
 
 def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
@@ -68,6 +89,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
         "backfill": lambda: backfill_row.backfill(bench),
+        "constant fill": lambda: fill_row.constant_fill(bench),
         "type change": lambda: type_change_row.type_change(bench),
         "move": lambda: move_row.move(bench),
         "table move": lambda: table_move_row.table_move(bench),
@@ -113,22 +135,47 @@ def table(lines: list[tuple[str, ...]]) -> str:
     return "\n".join([row(head), "|" + "|".join("-" * (width + 2) for width in widths) + "|", *map(row, lines)])
 
 
+def measure_row(bench: Bench, name: str, row: Callable[[], None]) -> bool:
+    """Returns whether it succeeded. Neither its failure nor its files affect the later rows."""
+    started = time.monotonic()
+    bench.directory.mkdir(exist_ok=True)
+    bench.directory.chmod(0o755)  # PostgreSQL's user walks through it
+    try:
+        row()
+        return True
+    except Exception as why:
+        print(f"  {name}: not measured: {why if isinstance(why, Failed) else traceback.format_exc()}", file=sys.stderr)
+        return False
+    finally:
+        shutil.rmtree(bench.directory, ignore_errors=True)
+        bench.raw.setdefault("seconds", {})[name] = round(time.monotonic() - started, 1)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("build", type=Path)
     parser.add_argument("regex", nargs="?", default="")
     parser.add_argument("--only", metavar="REGEX", default="", help="measure only these lines of the rows stall and backfill")
-    parser.add_argument("--json", metavar="FILE", help="write the raw figures, in nanoseconds")
+    parser.add_argument("--json", metavar="FILE", help="write the lines and the figures of every run, after each row")
+    parser.add_argument("--page", action="store_true", help="measure what docs/performance.md shows")
+    parser.add_argument("--runs", metavar="N", type=int, help=f"print the median of N runs ({RUNS}, or 1 with --quick)")
     parser.add_argument("--directory", type=Path, help="where state is kept while it runs: the disk that is measured")
     parser.add_argument("--quick", action="store_true", help="a tenth of the samples")
     parser.add_argument("--list", action="store_true", help="the rows' names")
     arguments = parser.parse_intermixed_args()
+    if arguments.runs is not None and arguments.runs < 1:
+        parser.error("--runs must be at least 1")
+    runs = arguments.runs or (1 if arguments.quick else RUNS)
+    released = Path(os.environ["SYZYGY_RELEASED"]).resolve() if os.environ.get("SYZYGY_RELEASED") else None
+    if released and not shutil.which(released):
+        parser.error(f"SYZYGY_RELEASED must name a syzygy program, but {released} is not an executable file")
     directory = Path(tempfile.mkdtemp(prefix="syzygy-bench-", dir=arguments.directory))
     directory.chmod(0o755)  # PostgreSQL's user walks through it
-    bench = Bench(arguments.build.resolve(), directory, arguments.quick, arguments.only)
-    rows = {name: row for name, row in rows_of(bench).items() if re.search(arguments.regex, name)}
+    bench = Bench(arguments.build.resolve(), directory / "row", arguments.quick, arguments.only, arguments.page, runs, released)
+    names = PAGE if arguments.page else tuple(rows_of(bench))
+    rows = {name: rows_of(bench)[name] for name in names if re.search(arguments.regex, name)}
     if arguments.list or not rows:
-        print("\n".join(rows_of(bench)))
+        print("\n".join(names))
         shutil.rmtree(directory)
         return 0 if arguments.list else 2
     here = machine(directory)
@@ -140,21 +187,19 @@ def main() -> int:
     failed, began = [], time.monotonic()
     try:
         for name, row in rows.items():
-            started = time.monotonic()
-            try:
-                row()
-            except Failed as why:
+            if not measure_row(bench, name, row):
                 failed.append(name)
-                print(f"  {name}: not measured: {why}", file=sys.stderr)
-            bench.raw.setdefault("seconds", {})[name] = round(time.monotonic() - started, 1)
+            if arguments.json:
+                results = {"machine": here, "runs": runs, "failed": failed, "lines": bench.lines, "rows": bench.raw}
+                Path(arguments.json).write_text(json.dumps(results, indent=1, default=asdict) + "\n")
     finally:
         shutil.rmtree(directory, ignore_errors=True)
     print("\n" + table(bench.lines))
     if bench.headline:
         print("\n" + bench.headline)
     print(f"\n{time.monotonic() - began:.0f} s in all")
-    if arguments.json:
-        Path(arguments.json).write_text(json.dumps({"machine": here, "rows": bench.raw}, indent=1) + "\n")
+    if failed:
+        print(f"not measured: {', '.join(failed)}")
     return 1 if failed else 0
 
 

@@ -10,7 +10,7 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Self
 
@@ -183,6 +183,7 @@ class Postgres:
         self.root = bench.directory / "postgres"
         self.root.mkdir()
         self.port = free_port()
+        self.copies = 0
         self.as_user = []
         if os.geteuid() == 0:
             user = pwd.getpwnam("postgres")
@@ -218,6 +219,17 @@ class Postgres:
     def __exit__(self, *_: object) -> None:
         self.run("pg_ctl", "-D", self.root, "-m", "immediate", "-s", "stop")
         shutil.rmtree(self.root)
+
+    @contextlib.contextmanager
+    def copy_of(self, template: str) -> Iterator[str]:
+        """A database under a new name. It is dropped afterwards, so that autovacuum does not work on it during the next measurement."""
+        self.copies += 1
+        name = f"{template}_{self.copies}"
+        run(self.bin / "psql", "-X", "-c", f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY file_copy", self.url)
+        try:
+            yield name
+        finally:
+            run(self.bin / "psql", "-X", "-c", f"DROP DATABASE {name} WITH (FORCE)", self.url)
 
     def figure(self, query: str) -> int:
         done = subprocess.run(

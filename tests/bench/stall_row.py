@@ -8,12 +8,13 @@ import sys
 import time
 import urllib.parse
 from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-from typing import Any
 
 import django_peer
 import pgroll_peer
-from figures import MS, Bench, Failed, ms
+from figures import MS, Bench, Failed, ms, times_of
 from servers import Daemon, Postgres, Process, environment
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for what the end-to-end tests install
@@ -48,14 +49,27 @@ STALLS = {
 }
 SPLIT = "ALTER TABLE orders ALTER COLUMN amount TYPE double precision;\n"
 CLIENT = "Syzygy's Django client"  # measured for "a column": for the others, Django's own backend writes the blocking forms
+ROWS, PAGE_ROWS = 1_000_000, 100_000  # the wait for a lock does not depend on them
 STALL_TABLES = """
 create table customers (id bigint primary key, name text);
 insert into customers select n, 'customer ' || n from generate_series(1, 10000) n;
 create table orders (id bigint primary key, customer_id bigint, amount numeric) with (fillfactor = 70);
-insert into orders select n, n % 10000 + 1, 0 from generate_series(1, 1000000) n;
+insert into orders select n, n % 10000 + 1, 0 from generate_series(1, {rows}) n;
 vacuum analyze customers;
 vacuum analyze orders;
 """
+
+
+@dataclass(frozen=True)
+class StallFigures:
+    took: int
+    longest_wait: int
+    slow_share: float  # of the queries, which waited over 50 ms
+    behind: int  # from the end of the report to the end of the migration
+
+
+def table_size(bench: Bench) -> int:
+    return bench.rows(PAGE_ROWS if bench.page else ROWS)
 
 
 def split_up(bench: Bench, root: Path) -> tuple[list[str], int]:
@@ -82,8 +96,8 @@ def stall(bench: Bench) -> None:
     from tests.e2e.support.tools import tools  # installed once, when it is asked for
 
     pgroll = pgroll_peer.install(bench, "stall")
-    rate, seconds = 300, 3
-    alone_for = 2 if bench.quick else 20  # seconds without a migration: who looks for longer sees a longer wait
+    rate, seconds, rows = 300, 3, table_size(bench)
+    alone_for = seconds if bench.quick or bench.page else 20  # seconds without a migration: who looks for longer sees a longer wait
     with Daemon(bench, "stall") as daemon, Postgres(bench) as postgres:
 
         def url(database: str) -> str:
@@ -123,7 +137,7 @@ def stall(bench: Bench) -> None:
             ]
 
         run([*psql("postgres", "-c", "create database base"), "-c", "checkpoint"])
-        (daemon.root / "tables.sql").write_text(STALL_TABLES)
+        (daemon.root / "tables.sql").write_text(STALL_TABLES.format(rows=rows))
         run(psql("base", "-f", daemon.root / "tables.sql"))
         texts, backfill = split_up(bench, daemon.root / "split")
         stalls = {
@@ -164,6 +178,8 @@ def stall(bench: Bench) -> None:
         }
 
         def is_measured(tool: str, what: str, beside: str) -> bool:
+            if bench.page and (tool == CLIENT or what == "its backfill"):
+                return False
             if (tool == "nobody") != (what == "nothing") or (tool == CLIENT and what != "a column"):
                 return False
             if (tool.startswith("django") and not stalls[what][1]) or (
@@ -172,9 +188,7 @@ def stall(bench: Bench) -> None:
                 return False
             return tool == "nobody" or re.search(bench.only, f"{what}{beside}: {tool}") is not None
 
-        def once(number: int, tool: str, what: str, report: int) -> dict[str, Any]:
-            database = f"stall{number}"
-            run(psql("postgres", "-c", f"create database {database} template base strategy file_copy"))
+        def measure(database: str, tool: str, what: str, report: int) -> StallFigures:
             if what == "its backfill":
                 run(psql(database, "-f", daemon.root / "before.sql"))
             texts, _ = stalls.get(what, (["select 1;\n"], ""))
@@ -188,7 +202,7 @@ def stall(bench: Bench) -> None:
                     run(words)
             command = commands[tool](database, files, what)
             with Process(
-                bench.program("stall_bench"), url(database), rate, int(report * 1000), stdin=subprocess.PIPE, stdout=subprocess.PIPE
+                bench.program("stall_bench"), url(database), rate, int(report * 1000), rows, stdin=subprocess.PIPE, stdout=subprocess.PIPE
             ) as load:
                 if load.line() != "ready":
                     raise Failed("stall_bench failed")
@@ -198,41 +212,48 @@ def stall(bench: Bench) -> None:
                 ended = time.monotonic_ns()
                 load.child.stdin.close()
                 seen = json.loads(load.line())
-            run(psql("postgres", "-c", f"drop database {database} with (force)"))
-            return seen | {"took": ended - began, "behind": ended - seen["report_ended"] if report else None}
+            waits, behind = seen["waits"], ended - seen["report_ended"] if report else 0
+            return StallFigures(ended - began, max(waits), sum(wait > 50 * MS for wait in waits) / len(waits), behind)
 
-        results = bench.raw["stall"] = {}
-        number = 0
+        def once(tool: str, what: str, report: int, errors: list[str]) -> StallFigures | None:
+            """Another tool's failure is a result."""
+            with postgres.copy_of("base") as database:
+                try:
+                    return measure(database, tool, what, report)
+                except Failed as why:
+                    if tool in ("**Syzygy**", CLIENT):
+                        raise
+                    errors.append(str(why).strip().splitlines()[-1][:80])
+                    return None
+
         more = {}  # than without a migration, for the headline
-        for report in (0, seconds):
+        for report in (seconds,) if bench.page else (0, seconds):
             beside = f", beside a report of {seconds} s" if report else ""
             alone = 0
             for what in ("nothing", *STALLS):
                 if bench.quick and what not in ("nothing", "a column"):
                     continue
-                for tool in commands:
-                    if not is_measured(tool, what, beside):
+                errors: dict[str, list[str]] = {tool: [] for tool in commands if is_measured(tool, what, beside)}
+                results = bench.medians(
+                    f"stall, {what}{beside}", {tool: partial(once, tool, what, report, errors[tool]) for tool in errors}
+                )
+                for tool, seen in results.items():
+                    if seen is None:
+                        bench.line(f"{what}{beside}: {tool}", f"fails in {len(errors[tool])} of {bench.runs} runs", errors[tool][0])
                         continue
-                    number += 1
-                    try:
-                        seen = results[f"{what}{beside}: {tool}"] = once(number, tool, what, report)
-                    except Failed as why:
-                        if tool in ("**Syzygy**", CLIENT):
-                            raise
-                        bench.line(f"{what}{beside}: {tool}", "fails", str(why).strip().splitlines()[-1][:80])
-                        continue
-                    longest = max(seen["waits"])
-                    share = sum(wait > 50 * MS for wait in seen["waits"]) / len(seen["waits"])
+                    longest = seen.longest_wait
                     alone = longest if tool == "nobody" else alone
                     more[what, tool] = max(0, longest - alone)
                     ours = tool in ("**Syzygy**", CLIENT)
                     limit = alone + 20 * MS + (more.get((what, "**Syzygy**"), 0) if tool == CLIENT else 0)
-                    after = f"; stands {ms(seen['behind'])} after it" if ours and report and seen["behind"] > 0 else ""
+                    after = f"; stands {ms(seen.behind)} after it" if ours and seen.behind > 0 else ""
                     beyond = "" if tool == "nobody" else f", {ms(longest - alone)} more than without" if longest > alone else ""
+                    if not ours and (syzygy := results.get("**Syzygy**")):
+                        beyond += f" (Syzygy: {times_of(syzygy.longest_wait, longest)})"
                     bench.line(
                         f"no migration{beside}" if tool == "nobody" else f"{what}{beside}: {tool}",
                         f"longest wait {ms(longest)}{beyond}",
-                        f"{share:.1%} over 50 ms; took {seen['took'] / 1e9:.1f} s{after}",
+                        f"{seen.slow_share:.1%} over 50 ms; took {seen.took / 1e9:.1f} s{after}",
                         f"≤ {ms(limit)}" if ours else "",
                         longest <= limit if ours else None,
                     )

@@ -4,14 +4,15 @@ The server's processor time and the growth of the old table are measured without
 """
 
 import os
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
-from backfill_row import measure, psql, url_of
+import orders
+from backfill_row import Figures, measure, psql, url_of
 from backfill_shapes import PLAIN, SYZYGY
 from figures import MS, Bench, Failed, ms
 from servers import Postgres, run, until
-from type_change_row import TABLE
 
 ROWS = 300_000  # SYZYGY_BENCH_ROWS overrides it
 GOAL_TIMES, GOAL_WAIT = 3, 25 * MS
@@ -29,34 +30,34 @@ class Cost:
 
 
 def table_move(bench: Bench) -> None:
-    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
+    rows = bench.rows(ROWS)
     with Postgres(bench) as postgres:
-        plain = _cost(postgres, "plain", _prepare(bench, postgres, "plain", PLAIN, rows))
-        ours = _cost(postgres, "idle", _prepare(bench, postgres, "idle", SYZYGY, rows))
-        loaded = measure(bench, postgres, "loaded", _prepare(bench, postgres, "loaded", SYZYGY, rows), rows)
-        _require_copies(postgres, "loaded")
-    bench.raw["table move"] = {PLAIN: asdict(plain), SYZYGY: asdict(ours), "under load": asdict(loaded)}
-    name, ratio, longest = f"a move to another table, {rows:,} rows", ours.seconds / plain.seconds, max(loaded.waits)
+
+        def without_load(tool: str) -> Cost:
+            with postgres.copy_of(orders.TEMPLATE) as database:
+                return _cost(postgres, database, _prepare(bench, postgres, database, tool))
+
+        def under_load() -> Figures:
+            with postgres.copy_of(orders.TEMPLATE) as database:
+                figures = measure(bench, postgres, database, _prepare(bench, postgres, database, SYZYGY), rows)
+                _require_copies(postgres, database)
+            return figures
+
+        orders.load(bench, postgres, rows)
+        plain, ours = bench.medians("table move", {tool: partial(without_load, tool) for tool in (PLAIN, SYZYGY)}).values()
+        loaded = bench.medians("table move under load", {SYZYGY: under_load})[SYZYGY]
+    name, ratio, longest = f"a move to another table, {rows:,} rows", ours.seconds / plain.seconds, loaded.longest_wait
     times = (f"{ours.seconds:.1f} s ({ratio:.1f} times)", f"{PLAIN}: {plain.seconds:.1f} s")
     bench.line(f"{name}: the server's processor time", *times, f"≤ {GOAL_TIMES} times", ratio <= GOAL_TIMES)
     bench.line(f"{name}: growth of the old table", f"{ours.growth:.0%}", "", "0%", ours.growth == 0)
     bench.line(f"{name}: longest wait", ms(longest), f"took {loaded.took / 1e9:.1f} s", f"≤ {ms(GOAL_WAIT)}", longest <= GOAL_WAIT)
 
 
-def _prepare(bench: Bench, postgres: Postgres, database: str, tool: str, rows: int) -> list[object]:
-    """Creates and fills the old table, and returns the command to measure."""
-    syzygy, url, root = bench.build / "client/cli/syzygy", url_of(postgres, database), bench.directory / f"table-move-{database}"
-    migrate: list[object] = [syzygy, "migrate", "--local", "--database", url, "--dir", root]
-    root.mkdir()
-    (root / "0001_orders.sql").write_text(TABLE)
-    psql(postgres, "postgres", f"CREATE DATABASE {database}")
-    run(*migrate)
-    psql(postgres, database, f"INSERT INTO orders SELECT n, n % 10000, n FROM generate_series(1, {rows}) n", "VACUUM ANALYZE")
+def _prepare(bench: Bench, postgres: Postgres, database: str, tool: str) -> list[object]:
+    """Returns the command to measure."""
     if tool == PLAIN:
-        return [postgres.bin / "psql", "-X", "-c", COPY, url]
-    (root / "0002_amounts.sql").write_text(COPY + DROP)
-    run(syzygy, "split", root / "0002_amounts.sql")
-    return [*migrate, "--pre-deploy"]
+        return [postgres.bin / "psql", "-X", "-c", COPY, url_of(postgres, database)]
+    return [*orders.split(bench, postgres, database, COPY + DROP), "--pre-deploy"]
 
 
 def _cost(postgres: Postgres, database: str, command: list[object]) -> Cost:

@@ -1,22 +1,22 @@
 """A new column in 100 and in 1,000 schemas of ten tables, beside django-tenants' `migrate_schemas` on the same schemas.
 
-The cost of a tenant is the processor time of the client and the server, less that of the same command without tenants. For Syzygy's change it
-is the median of several runs; `migrate_schemas` takes minutes, and runs once. With --quick there are 10 and 100 schemas.
+The cost of a tenant is the processor time of the client and the server, less that of the same command without tenants.
+`migrate_schemas` takes minutes for 1,000 schemas, so --page runs it only for 100. With --quick there are 10 and 100 schemas.
 """
 
+import itertools
 import os
-import statistics
+from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
 
 import django_peer
-from figures import Bench, Failed, ms
+from figures import Bench, Failed, ms, times_of
 from history_row import processor_seconds
 from servers import Daemon, Postgres, run, until
 
 SIZES = (100, 1_000)
 TABLES = 10
-RUNS = 3
 GROWTH_MAX = 1.5
 
 DJANGO_SETTINGS = """
@@ -57,7 +57,8 @@ INSERT INTO {0}.django_migrations (app, name, applied) VALUES ('shop', '0001', n
 """
 
 
-class Cost(NamedTuple):
+@dataclass(frozen=True)
+class Cost:
     """In nanoseconds per tenant."""
 
     change: float
@@ -99,20 +100,23 @@ class Schemas:
         before = self.server_seconds()
         return processor_seconds(command, self.root) + self.server_seconds() - before
 
-    def cost(self, command: list[str | Path], changes: dict[str, str]) -> Cost:
-        """Each of the files in `changes` adds a column."""
+    def measurement(self, command: list[str | Path], add_column: Callable[[int], None]) -> Callable[[], Cost]:
+        """`add_column` writes the migration with the given number."""
         self.sql("VACUUM ANALYZE; DELETE FROM customers")
         start = min(self.seconds(command) for _ in range(2))
         self.list_tenants()
         columns = "SELECT sum(relnatts) FROM pg_class WHERE relname = 'shop_t0' AND relnamespace <> 'template'::regnamespace"
-        expected = self.postgres.figure(columns) + len(changes) * len(self.names)
-        seconds = []
-        for name, text in changes.items():
-            self.write(name, text)
-            seconds.append(self.seconds(command))
-        if self.postgres.figure(columns) != expected:
-            raise Failed(f"{command[0]} did not change every tenant")
-        return Cost(*(max(total - start, 0) / len(self.names) * 1e9 for total in (statistics.median(seconds), self.seconds(command))))
+        numbers = itertools.count(2)
+
+        def once() -> Cost:
+            expected = self.postgres.figure(columns) + len(self.names)
+            add_column(next(numbers))
+            change = self.seconds(command)
+            if self.postgres.figure(columns) != expected:
+                raise Failed(f"{command[0]} did not change every tenant")
+            return Cost(*(max(total - start, 0) / len(self.names) * 1e9 for total in (change, self.seconds(command))))
+
+        return once
 
     def connections(self, command: list[str | Path]) -> int:
         sessions = "SELECT sum(sessions) FROM pg_stat_database"
@@ -121,53 +125,68 @@ class Schemas:
         return self.postgres.figure(sessions) - before - 1
 
 
-def with_syzygy(bench: Bench, schemas: Schemas) -> tuple[Cost, int]:
-    """Creates the tables. Also returns the connections of an idle run."""
-    with Daemon(bench, "tenants-daemon") as daemon:
-        settings = f'target = "shop"\ndaemon = "{daemon.grpc}"\ndir = "sql"\nregions = ["eu"]\n'
-        schemas.write("syzygy.toml", settings + 'tenants = "SELECT schema_name FROM public.customers ORDER BY id"\n')
-        schemas.write("sql/0001_tables.sql", "".join(f"CREATE TABLE shop_t{n} (id int PRIMARY KEY, amount int);\n" for n in range(TABLES)))
-        migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--pre-deploy", "--region", "eu", "--timeout", "1h"]
-        migrate += ["--database", f"{schemas.postgres.url}?search_path=template"]
-        schemas.seconds(migrate)
-        changes = {f"sql/{n + 2:04}_column.sql": f"ALTER TABLE shop_t0 ADD COLUMN sql{n} int;\n" for n in range(RUNS)}
-        return schemas.cost(migrate, changes), schemas.connections(migrate)
-
-
-def with_django(bench: Bench, schemas: Schemas) -> Cost:
+def create_tables(bench: Bench, daemon: Daemon, schemas: Schemas) -> list[str | Path]:
+    """Returns Syzygy's command."""
+    settings = f'target = "shop"\ndaemon = "{daemon.grpc}"\ndir = "sql"\nregions = ["eu"]\n'
+    schemas.write("syzygy.toml", settings + 'tenants = "SELECT schema_name FROM public.customers ORDER BY id"\n')
+    schemas.write("sql/0001_tables.sql", "".join(f"CREATE TABLE shop_t{n} (id int PRIMARY KEY, amount int);\n" for n in range(TABLES)))
+    migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--pre-deploy", "--region", "eu", "--timeout", "1h"]
+    migrate += ["--database", f"{schemas.postgres.url}?search_path=template"]
+    schemas.seconds(migrate)
     schemas.sql("".join(DJANGO_HISTORY.format(name) for name in schemas.names))
+    return migrate
+
+
+def with_syzygy(schemas: Schemas, migrate: list[str | Path]) -> Callable[[], Cost]:
+    def add_column(number: int) -> None:
+        schemas.write(f"sql/{number:04}_column.sql", f"ALTER TABLE shop_t0 ADD COLUMN sql{number} int;\n")
+
+    return schemas.measurement(migrate, add_column)
+
+
+def with_django(schemas: Schemas) -> Callable[[], Cost]:
+    def add_column(number: int) -> None:
+        addition = f'migrations.AddField("T0", "django{number}", models.IntegerField(null=True))'
+        text = DJANGO_MIGRATION.format(dependencies=[("shop", f"{number - 1:04}")], operations=addition)
+        schemas.write(f"shop/migrations/{number:04}.py", text)
+
     schemas.write("settings.py", DJANGO_SETTINGS.format(port=schemas.postgres.port))
     schemas.write("customers/models.py", DJANGO_CUSTOMERS)
     for package in ("customers", "shop", "shop/migrations"):
         schemas.write(f"{package}/__init__.py", "")
     schemas.write("shop/migrations/0001.py", DJANGO_MIGRATION.format(dependencies=[], operations=DJANGO_TABLES))
-    addition = 'migrations.AddField("T0", "django", models.IntegerField(null=True))'
-    changes = {"shop/migrations/0002.py": DJANGO_MIGRATION.format(dependencies=[("shop", "0001")], operations=addition)}
     python = django_peer.installed(Path(__file__).resolve().parents[2] / "build")
-    return schemas.cost([python, "-m", "django", "migrate_schemas", "--tenant", "--settings", "settings"], changes)
+    return schemas.measurement([python, "-m", "django", "migrate_schemas", "--tenant", "--settings", "settings"], add_column)
+
+
+def report(bench: Bench, count: int, syzygy: Cost, django: Cost | None) -> None:
+    change, idle = (f"{what}, per tenant of {count:,}" for what in ("a new column", "nothing pending"))
+    if django is None:
+        bench.line(change, ms(syzygy.change))
+        bench.line(idle, ms(syzygy.idle))
+        return
+    bench.line(
+        f"{change}; `migrate_schemas` takes {ms(django.change)}",
+        f"{ms(syzygy.change)} ({times_of(syzygy.change, django.change)})",
+        goal="< `migrate_schemas`",
+        met=syzygy.change < django.change,
+    )
+    bench.line(f"{idle}; `migrate_schemas` takes {ms(django.idle)}", f"{ms(syzygy.idle)} ({times_of(syzygy.idle, django.idle)})")
 
 
 def tenants(bench: Bench) -> None:
-    raw = bench.raw["tenants"] = {}
     few, many = map(bench.times, SIZES)
+    change, connections = {}, {}
     for count in (few, many):
-        with Postgres(bench, fsync=False) as postgres:
+        with Postgres(bench, fsync=False) as postgres, Daemon(bench, "tenants-daemon") as daemon:
             schemas = Schemas(bench.directory / f"tenants-{count}", postgres, count)
-            syzygy, connections = with_syzygy(bench, schemas)
-            django = with_django(bench, schemas)
-        raw[count] = {"syzygy": syzygy._asdict(), "django": django._asdict(), "connections": connections}
-        bench.line(
-            f"a new column, per tenant of {count:,}; `migrate_schemas` takes {ms(django.change)}",
-            ms(syzygy.change),
-            goal="< `migrate_schemas`",
-            met=syzygy.change < django.change,
-        )
-        bench.line(f"nothing pending, per tenant of {count:,}; `migrate_schemas` takes {ms(django.idle)}", ms(syzygy.idle))
-    growth = raw[many]["syzygy"]["change"] / raw[few]["syzygy"]["change"]
-    bench.line(
-        f"a tenant among {many:,}, compared with one among {few}", f"{growth:.2f} times", goal=f"≤ {GROWTH_MAX}", met=growth <= GROWTH_MAX
-    )
-    fewest = raw[few]["connections"]
-    bench.line(
-        f"connections of an idle run with {many:,} tenants", str(connections), goal=f"≤ {fewest}, as with {few}", met=connections <= fewest
-    )
+            migrate = create_tables(bench, daemon, schemas)
+            tools = {"syzygy": with_syzygy(schemas, migrate)}
+            if count == few or not bench.page:
+                tools["django"] = with_django(schemas)
+            costs = bench.medians(f"tenants {count}", tools)
+            change[count], connections[count] = costs["syzygy"].change, schemas.connections(migrate)
+        report(bench, count, costs["syzygy"], costs.get("django"))
+    bench.ratio(f"a tenant among {many:,}, compared with one among {few}", change[many], change[few], GROWTH_MAX)
+    fewest, most = connections[few], connections[many]
+    bench.line(f"connections of an idle run with {many:,} tenants", str(most), goal=f"≤ {fewest}, as with {few}", met=most <= fewest)

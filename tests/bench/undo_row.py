@@ -1,13 +1,13 @@
 """A backfill overwrites a column under load, with and without `keep_changed`, and `dropped restore` undoes it."""
 
-import os
 import re
 import subprocess
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
-from drop_row import FAX, ROWS, Users
+from drop_row import ROWS, DropFigures, Users
 from figures import MS, Bench, Failed, ms
 from servers import Postgres, Process
 
@@ -24,6 +24,12 @@ class Peaks:
 
     client: int = 0
     server: int = 0
+
+
+@dataclass(frozen=True)
+class UndoFigures:
+    load: DropFigures
+    peaks: Peaks
 
 
 def _memory(pid: int | str, field: str) -> int:
@@ -46,42 +52,45 @@ def _run_sampled(command: list[object], postmaster: str, log: Path, peaks: Peaks
         raise Failed(f"{command[0]}: {log.read_text()}")
 
 
-def _measure(bench: Bench, users: Users, name: str, command: list[object], has_goals: bool = True) -> int:
-    """Prints the figures, and returns the time."""
+def _measure(users: Users, command: list[object]) -> UndoFigures:
     users.psql("VACUUM", "CHECKPOINT")
     peaks, postmaster = Peaks(), users.psql("SELECT pg_read_file('postmaster.pid')").split()[0]
-    figures = users.measure(lambda: _run_sampled(command, postmaster, users.root / "output", peaks))
-    bench.raw.setdefault("undo", {})[name] = asdict(figures) | asdict(peaks)
-    longest = max(figures.waits)
-    took = f"took {figures.took / 1e9:.1f} s; peak memory {peaks.client / 1e6:.0f} MB, and {peaks.server / 1e6:.0f} MB in a server process"
-    cells = f"undo, {users.rows:,} rows: {name}", f"longest wait {ms(longest)}", took
+    return UndoFigures(users.measure(lambda: _run_sampled(command, postmaster, users.root / "output", peaks)), peaks)
+
+
+def _overwrite(template: Users) -> dict[str, UndoFigures]:
+    with template.copy(BACKFILL) as users:
+        return {"backfill": _measure(users, users.migrate_command())}
+
+
+def _keep_and_restore(template: Users) -> dict[str, UndoFigures]:
+    with template.copy(BACKFILL) as users:
+        kept = _measure(users, users.migrate_command("--keep-dropped", "7d", "--keep-changed", "require"))
+        restored = _measure(users, [users.program, "dropped", "restore", "0002", "--database", users.url])
+        users.require_restored()
+    return {"backfill": kept, "restore": restored}
+
+
+def _report(bench: Bench, name: str, figures: UndoFigures, has_goals: bool = True) -> None:
+    longest, peaks = figures.load.longest_wait, figures.peaks
+    took = f"took {figures.load.took / 1e9:.1f} s; peak memory {peaks.client / 1e6:.0f} MB, and {peaks.server / 1e6:.0f} MB in a server process"
+    cells = name, f"longest wait {ms(longest)}", took
     if has_goals:
         bench.line(
             *cells, f"≤ {ms(LONGEST_WAIT)}, {MEMORY / 1e6:.0f} MB", longest <= LONGEST_WAIT and peaks.client + peaks.server <= MEMORY
         )
     else:
         bench.line(*cells)
-    return figures.took
 
 
 def undo(bench: Bench) -> None:
-    rows = int(os.environ.get("SYZYGY_BENCH_ROWS", ROWS // 10 if bench.quick else ROWS))
     with Postgres(bench) as postgres:
-        without = Users(bench, postgres, "without_keeping", rows, BACKFILL)
-        plain = _measure(bench, without, "backfill without keeping", without.migrate_command(), has_goals=False)
-        users = Users(bench, postgres, "with_keeping", rows, BACKFILL)
-        kept = _measure(
-            bench, users, "**backfill with keep_changed**", users.migrate_command("--keep-dropped", "7d", "--keep-changed", "require")
-        )
-        bench.line(
-            "undo: time with keeping against without",
-            f"{kept / plain:.2f} times",
-            "",
-            f"≤ {TIMES_PLAIN} times",
-            kept <= TIMES_PLAIN * plain,
-        )
-        restored = _measure(bench, users, "**dropped restore**", [users.program, "dropped", "restore", "0002", "--database", users.url])
-        if (found := int(users.psql(f"SELECT count(*) FROM users WHERE fax = {FAX}"))) != rows:
-            raise Failed(f"{rows - found} values were not restored")
-        # The longest wait grows with the time observed.
-        _measure(bench, users, "no migration, for as long as the restore", ["sleep", restored / 1e9], has_goals=False)
+        template = Users(bench, postgres, "users", bench.rows(ROWS)).create()
+        plain, kept = bench.medians("undo", {"plain": partial(_overwrite, template), "kept": partial(_keep_and_restore, template)}).values()
+        name = f"undo, {template.rows:,} rows"
+        _report(bench, f"{name}: backfill without keeping", plain["backfill"], has_goals=False)
+        _report(bench, f"{name}: **backfill with keep_changed**", kept["backfill"])
+        bench.ratio("undo: time with keeping against without", kept["backfill"].load.took, plain["backfill"].load.took, TIMES_PLAIN)
+        _report(bench, f"{name}: **dropped restore**", kept["restore"])
+        if not bench.page:
+            template.measure_idle(name, kept["restore"].load.took)
