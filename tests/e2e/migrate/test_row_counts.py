@@ -43,6 +43,7 @@ ROUTES = [
     OUTSIDE + "BEGIN; DELETE FROM users WHERE id = 16; COMMIT; BEGIN; DELETE FROM users WHERE id = 17; COMMIT;",
     OUTSIDE + "DO $$ BEGIN FOR i IN 20..25 LOOP DELETE FROM users WHERE id = i; COMMIT; END LOOP; END $$;",
     OUTSIDE + "PREPARE remove AS DELETE FROM users WHERE id = 26; EXECUTE remove; DEALLOCATE remove;",
+    "DEALLOCATE ALL; DELETE FROM users WHERE id = 27;",
     BACKFILL + "DELETE FROM users WHERE id BETWEEN 30 AND 150;",
     BACKFILL + "UPDATE events SET n = n + 1 WHERE id > 0;",
 ]
@@ -119,6 +120,16 @@ class ExactCounts(CountTest):
         self.enlarge_catalog()
         self.use_pooler()
         self.assert_routes_exact()
+        with psycopg.connect(self.app.env["DATABASE_URL"]) as session:
+            self.assertEqual(session.execute("SELECT name FROM pg_prepared_statements").fetchall(), [])
+
+    def test_the_batches_of_a_backfill_share_the_plan_of_their_reading(self):
+        self.write(
+            BACKFILL + "UPDATE events SET n = 1;",
+            "UPDATE users SET n = (SELECT coalesce(max(generic_plans), 0) FROM pg_prepared_statements) WHERE id = 1;",
+        )
+        self.assert_exact()
+        self.assertGreaterEqual(self.app.sql("SELECT n FROM users WHERE id = 1")[0][0], 1200 / 50)
 
     def test_the_steps_of_split(self):
         self.app.site.write(m0001_notes="CREATE TABLE notes (id int PRIMARY KEY, body text);")

@@ -33,7 +33,8 @@ select pg_catalog.json_build_object(
     pg_catalog.pg_stat_get_xact_tuples_inserted(c.oid), pg_catalog.pg_stat_get_xact_tuples_updated(c.oid),
     pg_catalog.pg_stat_get_xact_tuples_deleted(c.oid))) filter (where {is a table of the application}), '[]'))::text
 from pg_catalog.pg_class c
-where c.relkind = 'r' and pg_catalog.pg_stat_get_xact_tuples_inserted(c.oid) + pg_catalog.pg_stat_get_xact_tuples_updated(c.oid)
+where c.oid >= 16384 and c.relkind = 'r'
+  and pg_catalog.pg_stat_get_xact_tuples_inserted(c.oid) + pg_catalog.pg_stat_get_xact_tuples_updated(c.oid)
   + pg_catalog.pg_stat_get_xact_tuples_deleted(c.oid) > 0
 
 --- note written tables

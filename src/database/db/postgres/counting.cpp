@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
 #include "db/postgres/reading.h"
 #include "db/postgres/transactions.h"
+#include "db/quote.h"
 #include "db/shared_sql.h"
 
 namespace syzygy::db {
@@ -22,12 +24,25 @@ Statements followed_by(Statements first, Statements second) {
   return first;
 }
 
+// PL/pgSQL for as_reading(), which puts the query's value into `reading`. Planning it after every batch would slow a
+// backfill by a quarter, so the session prepares it at its first use, and again after a migration's DEALLOCATE ALL.
+// A pooler's session serves other clients, and is left as it was.
+std::string assign_reading(const PostgresTransactions& db, const std::string& query) {
+  if (db.pooled()) return "reading := (" + query + ");";
+  const std::string name = fmt::format("syzygy_reading_{:x}", std::hash<std::string>{}(query));
+  return fmt::format(
+      "begin execute 'execute {}' into reading; "
+      "exception when invalid_sql_statement_name then execute {} into reading; end;",
+      name, quoted_literal(fmt::format("prepare {0} as {1}; execute {0}", name, query)));
+}
+
 // PL/pgSQL for as_reading(), which sends {"NAME": RESULT, "took": MICROSECONDS}. The server sends an INFO whatever
 // client_min_messages is.
-std::string raise_reading(std::string_view name, const std::string& query) {
-  return fmt::format(
-      R"(raise info sqlstate '{}' using message = pg_catalog.concat('{{"{}":', ({}), ',"took":', {} - started, '}}');)",
-      kStateReading, name, query, shared_sql("server clock"));
+std::string raise_reading(const PostgresTransactions& db, std::string_view name, const std::string& query) {
+  const std::string timed = fmt::format(
+      R"(select pg_catalog.concat('{{"{0}":', ({1}), ',"took":', {2} - started, '}}') from (select {2}) clock (started))",
+      name, query, shared_sql("server clock"));
+  return assign_reading(db, timed) + fmt::format("raise info sqlstate '{}' using message = reading;", kStateReading);
 }
 
 // The migration may have set a timeout that is shorter than the reading.
@@ -80,7 +95,7 @@ bool PostgresCounting::may_have_rolled_back(TransactionRange transactions, bool 
 Sql<void> PostgresCounting::run_counted(std::string_view statement, const RunOptions& options) {
   forget_baseline();
   phase_ = Phase::kOpen;
-  Statements work = in_own_transaction(as_reading(raise_reading("before", counters_query())));
+  Statements work = in_own_transaction(as_reading(raise_reading(db_, "before", counters_query())));
   work.emplace_back(statement);
   work = followed_by(std::move(work), lock_reading());
   work.insert(work.end(), {"begin", "commit"});
@@ -105,38 +120,37 @@ Statements PostgresCounting::before_message(bool has_begun) {
   reading_time_ = {};
   if (baseline_) return {};
   const std::string tables = std::exchange(is_unused_, false) ? " and false" : "";
-  Statements before = followed_by(as_reading(raise_reading("before", counters_query() + tables)), lock_reading());
+  Statements before = followed_by(as_reading(raise_reading(db_, "before", counters_query() + tables)), lock_reading());
   return has_begun ? before : in_own_transaction(std::move(before));
 }
 
 Statements PostgresCounting::before_commit() const {
   if (phase_ != Phase::kOpen || !has_many_tables_) return lock_reading();
-  return followed_by(as_reading("perform (" + shared_sql("note written tables") + ");"), lock_reading());
+  return followed_by(as_reading(assign_reading(db_, shared_sql("note written tables"))), lock_reading());
 }
 
 Statements PostgresCounting::closing(bool only_written) {
   if (phase_ != Phase::kOpen) return {};
   phase_ = Phase::kClosing;
-  std::string body = raise_reading("after", counters_query());
+  std::string query = counters_query();
   if (only_written) {
-    body =
-        fmt::format("declare written pg_catalog.oid[] := ({}); begin if written is null then {} else {} end if; end;",
-                    shared_sql("take written tables"), body,
-                    raise_reading("after", counters_query() + " and c.oid = any (written)"));
+    query = fmt::format(
+        "select case when written is null then ({0}) else ({0} and c.oid = any (written)) end "
+        "from ({1} offset 0) taken (written)",
+        query, shared_sql("take written tables"));
   }
-  if (resets_counters()) body = "perform (" + shared_sql("flush counters") + ");" + body;
-  return followed_by(lock_reading(), as_reading(body));
+  if (resets_counters()) query = fmt::format("select ({}) from ({}) flushed", query, shared_sql("flush counters"));
+  return followed_by(lock_reading(), as_reading(raise_reading(db_, "after", query)));
 }
 
 Statements PostgresCounting::lock_reading() const {
   if (!is_rehearsal_ || !is_started_) return {};
-  return as_reading(raise_reading("locks", with_literals({expanded_sql("blocking locks"), {"true"}})));
+  return as_reading(raise_reading(db_, "locks", with_literals({expanded_sql("blocking locks"), {"true"}})));
 }
 
 Statements PostgresCounting::as_reading(const std::string& body) const {
   if (!has_plpgsql_) return {};
-  return {as_do_block("declare started bigint; begin started := " + shared_sql("server clock") + ";" + body +
-                      " exception when others then null; end")};
+  return {as_do_block("declare reading text; begin " + body + " exception when others then null; end")};
 }
 
 // That saves the next transaction its first reading, unless a pooler gives it another session.
