@@ -77,6 +77,7 @@ db::Sql<void> LastPass::collect_keys() {
   const std::string highest = fmt::format("{} order by {} desc limit 1", all_rows, join_text(key_, " desc, "));
 
   SYZYGY_TRY(db_.begin_write());
+  SYZYGY_TRY(db_.write({"set local jit = off"}));  // the time goes to lookups, which compiling does not shorten
   if (!is_scan) SYZYGY_TRY(db_.write({"set local enable_sort = off"}));
   if (setup_.guarded)
     SYZYGY_TRY(db_.visibility()->begin_row_guard(*setup_.guarded, {db::Origin::Part::kMigration, setup_.index}));
