@@ -184,20 +184,29 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
   return kExitOk;
 }
 
-Exit restore_copy(const Context& context, const DroppedArgs& args) {
+Exit restore_copy(const Context& context, const DroppedArgs& args, bool only_once) {
   end_on_signal(false);
-  const auto report = SYZYGY_TRY(workflow::restore_dropped(context, args));
+  const auto report = SYZYGY_TRY(workflow::restore_dropped(context, args, only_once));
   return std::visit([&](const auto& restored) { return print_restore(context, args, restored); }, report);
 }
 
 Exit restore_in_each_tenant(const Context& context, const TenantRules& rules, const DroppedArgs& args) {
+  // A rerun after one tenant has failed passes over those that are done.
+  const bool visits_all = !context.config.tenants.empty() && context.config.tenant.empty();
   std::vector<std::string> without_copy;
+  std::vector<std::string> skipped;
   Exit exit = for_each_tenant(context, rules, [&](const Context& tenant) {
-    Exit restored = restore_copy(tenant, args);
-    if (!restored && restored.error().error.reason == "COPY_UNKNOWN")
-      without_copy.push_back(visited_name(tenant.config));
+    Exit restored = restore_copy(tenant, args, visits_all);
+    const std::string reason = restored ? "" : restored.error().error.reason;
+    if (reason == "COPY_UNKNOWN") without_copy.push_back(visited_name(tenant.config));
+    if (reason == "COPY_RESTORED") skipped.push_back(visited_name(tenant.config));
     return restored;
   });
+  if (!skipped.empty() && args.into_existing) {
+    context.reporter.info("skipped " + workflow::tenant_names_text(skipped) +
+                          ", where this restore was completed earlier. To repeat it, which also brings back what has "
+                          "been cleared or deleted since, pass --tenant NAME");
+  }
   if (exit && !without_copy.empty() && !args.into_existing && args.as.empty()) {
     context.reporter.warn(
         "there is no copy in " + workflow::tenant_names_text(without_copy) +

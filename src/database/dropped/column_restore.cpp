@@ -82,7 +82,7 @@ class ColumnRestore {
     SYZYGY_TRY(recreate_dependents(session_, copies_, copy_, {table_.oid, &column_, name_, !options_.into_existing},
                                    restored_));
     SYZYGY_TRY(compare(skips_triggers));
-    SYZYGY_TRY(filler_.conclude(restored_));
+    SYZYGY_TRY(filler_.conclude(restored_, options_));
     return std::move(restored_);
   }
 

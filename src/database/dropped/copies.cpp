@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/json.hpp>
 #include <cstdlib>
 
@@ -41,6 +42,12 @@ bool is_name_of_log(std::string_view name) {
 std::string description_sql(const Copy& copy) {
   return fmt::format("pg_catalog.substr(pg_catalog.obj_description({}::regclass, 'pg_class'), {})::jsonb",
                      db::quoted_literal(copy.sql()), kDescriptionPrefix.size() + 1);
+}
+
+db::Sql<void> replace_description(CopySession& session, const Copy& copy, const std::string& expression) {
+  return session.execute(db::as_do_block(
+      fmt::format("begin execute pg_catalog.format('comment on table %s is %L', {}, {} || ({})::text); end",
+                  db::quoted_literal(copy.sql()), db::quoted_literal(kDescriptionPrefix), expression)));
 }
 
 Result<std::string> query_for_application(CopySession& session, std::string_view doing,
@@ -120,10 +127,15 @@ db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::opti
                          bool is_complete) {
   const std::string change =
       mark ? "{\"restore\": " + to_json(*mark) + "}" : std::string(is_complete ? R"({"restored": true})" : "{}");
-  return session.execute(db::as_do_block(fmt::format(
-      "begin execute pg_catalog.format('comment on table %s is %L', {}, {} || ({} - 'restore' || {})::text); end",
-      db::quoted_literal(copy.sql()), db::quoted_literal(kDescriptionPrefix), description_sql(copy),
-      db::quoted_literal(change))));
+  return replace_description(session, copy, description_sql(copy) + " - 'restore' || " + db::quoted_literal(change));
+}
+
+db::Sql<void> write_completed(CopySession& session, const Copy& copy, const CompletedRestore& completed) {
+  if (std::ranges::count(copy.completed, completed) > 0) return {};
+  return replace_description(
+      session, copy,
+      fmt::format("{0} || pg_catalog.jsonb_build_object('completed', coalesce({0} -> 'completed', '[]') || {1})",
+                  description_sql(copy), db::quoted_literal(to_json(completed))));
 }
 
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {

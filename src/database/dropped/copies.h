@@ -31,6 +31,8 @@ db::Sql<void> hold_copy(CopySession& session, const Copy& copy);
 // Deferred. With nullopt, the restore has ended, and `is_complete` says how.
 db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::optional<RestoreMark>& mark,
                          bool is_complete = false);
+// Deferred. Adds it to Copy::completed.
+db::Sql<void> write_completed(CopySession& session, const Copy& copy, const CompletedRestore& completed);
 // Drops the table or column that copy.restore was filling, unless that existed before, or its working tables.
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy);
 

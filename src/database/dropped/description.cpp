@@ -69,6 +69,11 @@ KeptMove read_move(const boost::json::value* value) {
   return {move.text("from"), move.text("into"), move.text("value"), move.text("reverse"), move.flag("is_only_source")};
 }
 
+CompletedRestore read_completed(const boost::json::value* value) {
+  const DescriptionFields completed(value);
+  return {completed.text("column"), completed.text("name"), completed.flag("overwrote")};
+}
+
 Gap read_gap(const boost::json::value* value) {
   const DescriptionFields gap(value);
   return {gap.text("table"), gap.text("reason")};
@@ -214,6 +219,7 @@ std::optional<Copy> read_description(std::string_view json, std::string_view oid
     return copy;
   }
   read_original(fields, copy);
+  copy.completed = fields.list("completed", read_completed);
   const bool lacks_key =
       copy.key && (copy.key->columns.empty() || copy.key_columns().size() != copy.key->columns.size());
   if (copy.table.empty() || copy.columns.empty() || lacks_key) return std::nullopt;
@@ -226,6 +232,11 @@ std::string to_json(const RestoreMark& mark) {
                                                     {"into_existing", mark.into_existing},
                                                     {"storage", mark.storage},
                                                     {"next_page", mark.next_page}});
+}
+
+std::string to_json(const CompletedRestore& completed) {
+  return boost::json::serialize(
+      boost::json::object{{"column", completed.column}, {"name", completed.name}, {"overwrote", completed.overwrote}});
 }
 
 std::string_view to_string(Copy::State state) {

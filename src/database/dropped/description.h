@@ -96,6 +96,15 @@ struct RestoreMark {
   friend bool operator==(const RestoreMark&, const RestoreMark&) = default;
 };
 
+// A restore of a table or column that has ended well.
+struct CompletedRestore {
+  std::string column;  // as in RestoreMark
+  std::string name;
+  bool overwrote = false;
+
+  friend bool operator==(const CompletedRestore&, const CompletedRestore&) = default;
+};
+
 // Changes of a step that its change log lacks.
 struct Gap {
   std::string table;   // empty: any
@@ -160,6 +169,7 @@ struct Copy {
   std::vector<std::string> casts;  // the types that the lost column was converted through, if that was all
   std::vector<KeptDefinition> dependent_policies;  // of other tables; 0.4.0 did not record them either
   bool is_awaited = false;                         // a Django release has taken back what it holds
+  std::vector<CompletedRestore> completed;         // 0.5.0 did not record them
 
   [[nodiscard]] bool is_change_log() const { return loss == "change"; }
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
@@ -181,6 +191,7 @@ struct Copy {
 std::optional<Copy> read_description(std::string_view json, std::string_view oid);
 // As the description holds it.
 std::string to_json(const RestoreMark& mark);
+std::string to_json(const CompletedRestore& completed);
 
 std::string_view to_string(Copy::State state);
 

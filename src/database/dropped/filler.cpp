@@ -133,9 +133,11 @@ Result<void> Filler::finish(const Work& publish) {
   });
 }
 
-Result<void> Filler::conclude(const Restored& restored) {
+Result<void> Filler::conclude(const Restored& restored, const RestoreOptions& options) {
   const bool is_effective = restored.equal > 0 || restored.different == 0;
-  SYZYGY_TRY(advance("end the restore", std::nullopt, [] { return db::Sql<void>{}; }, is_effective));
+  const CompletedRestore completed{wanted_.column, wanted_.name, options.overwrites};
+  const auto record = [&] { return is_effective ? write_completed(session_, copy_, completed) : db::Sql<void>{}; };
+  SYZYGY_TRY(advance("end the restore", std::nullopt, record, is_effective));
   if (is_effective) return {};
   return refusal("RESTORE_INEFFECTIVE",
                  sanitize_text(fmt::format("{} was not restored: nothing in it equals the copy.\n{}",

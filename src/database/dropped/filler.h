@@ -54,7 +54,7 @@ class Filler {
   // In one transaction: calls `publish`, and records that the values are back.
   Result<void> finish(const Work& publish);
   // Ends the restore. Errors: RESTORE_INEFFECTIVE if values differ from the copy's and none is equal.
-  Result<void> conclude(const Restored& restored);
+  Result<void> conclude(const Restored& restored, const RestoreOptions& options);
 
  private:
   Result<void> advance(std::string_view doing, const std::optional<RestoreMark>& mark, const Work& work,

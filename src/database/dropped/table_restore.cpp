@@ -68,7 +68,7 @@ class TableRestore {
 
     if (!filler_.is_filled()) SYZYGY_TRY(fill(observer));
     SYZYGY_TRY(compare(total));
-    SYZYGY_TRY(filler_.conclude(restored_));
+    SYZYGY_TRY(filler_.conclude(restored_, options_));
     return std::move(restored_);
   }
 
@@ -118,6 +118,7 @@ class TableRestore {
       for (const auto& parent : parents_) {
         SYZYGY_TRY(hold_copy(session_, parent->copy_));
         SYZYGY_TRY(write_mark(session_, parent->copy_, std::nullopt, true));
+        SYZYGY_TRY(write_completed(session_, parent->copy_, {"", parent->name_, false}));
         SYZYGY_TRY(parent->advance_sequences());
       }
       return {};

@@ -100,6 +100,20 @@ std::vector<std::string> advice_after(const Context& context, const dropped::Cop
                                  {"compatible", "RELEASE", "--applied", "--reason", "..."})};
 }
 
+// A first --overwrite of a column has more to do than the restore before it.
+bool repeats_completed_restore(const dropped::Chosen& chosen, const DroppedOptions& options) {
+  const dropped::Copy& copy = *chosen.copy;
+  const std::string column = chosen.column == nullptr ? "" : chosen.column->name;
+  const std::string& original = column.empty() ? copy.table : column;
+  const std::string& name = options.as.empty() ? original : options.as;
+  const auto is_same = [&](const auto& restore) { return restore.column == column && restore.name == name; };
+  if (copy.restore && is_same(*copy.restore)) return false;
+  const bool overwrites = options.overwrite && !column.empty();
+  return std::ranges::any_of(copy.completed, [&](const dropped::CompletedRestore& completed) {
+    return is_same(completed) && (completed.overwrote || !overwrites);
+  });
+}
+
 bool copies_share_table(const dropped::Copy& first, const dropped::Copy& second) {
   const auto tables_in = [](const dropped::Copy& copy) {
     return copy.is_change_log() ? copy.changed_tables : std::vector<std::string>{copy.name_of("")};
@@ -145,7 +159,7 @@ Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context) {
   return copies_in_scope(context, session);
 }
 
-Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options) {
+Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options, bool only_once) {
   auto session = SYZYGY_TRY(open_copies(context));
   const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
   const auto logs = SYZYGY_TRY(from_plan(dropped::choose_logs(copies, options.name, dropped::Purpose::kRestore)));
@@ -161,6 +175,9 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
   const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kRestore)));
   if (options.partial)
     return exit_with(kExitUsage, "--partial applies only to a migration; omit it for a table or column");
+  const bool is_done = only_once && repeats_completed_restore(chosen, options);
+  const Error already_restored = dropped::refusal("COPY_RESTORED", "it has been restored already").error();
+  if (is_done && options.into_existing) return exit_with(kExitPlan, already_restored);
   const dropped::RestoreObserver observer{
       .on_forecast =
           [&](const dropped::RestoreForecast& forecast) {
@@ -177,11 +194,9 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
                                     .allows_outdated = options.allow_outdated},
                                    observer);
   context.reporter.show("");
-  // A rerun after one tenant has failed passes over those that are done.
-  const bool has_tenants = context.config.lead || !context.config.tenants.empty();
-  const bool was_restored = chosen.copy->state == dropped::Copy::State::kRestored && options.as.empty();
-  if (has_tenants && was_restored && !restored && restored.error().reason == "RESTORE_EXISTS")
-    restored.error().reason = "COPY_RESTORED";
+  // A destination that has been dropped since is created again, which overwrites nothing.
+  if (is_done && !restored && restored.error().reason == "RESTORE_EXISTS")
+    return exit_with(kExitPlan, already_restored);
   RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};
   if (!options.dry_run) report.advice = advice_after(context, *chosen.copy, options);
   return AnyRestoreReport(std::move(report));

@@ -18,8 +18,9 @@ struct RestoreReport {
   std::vector<std::string> advice;  // on the history and the old release
 };
 using AnyRestoreReport = std::variant<RestoreReport, ChangesReport>;
-// For a table or column, it reports what will change before it changes anything.
-Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options);
+// For a table or column, it reports what will change before it changes anything. With `only_once`, it fails with
+// COPY_RESTORED instead of repeating a completed restore, which would bring back what has been deleted since.
+Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options, bool only_once);
 
 struct PurgeReport {
   std::vector<dropped::Copy> removed;  // one, or the change logs of a migration

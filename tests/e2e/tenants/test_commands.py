@@ -111,6 +111,35 @@ class CommandsTest(FleetTest):
         self.ends(0, fleet.run("v2", *purge, "--tenant", "birch"))
         self.ends(0, fleet.run("v2", *purge), "2 tenants (acme, far): removed")
 
+    def test_a_repeated_restore_keeps_the_writes_of_finished_tenants(self) -> None:
+        fleet = self.deployed(m0002_fax=DROP_FAX)
+        self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
+
+        def faxes_after(*flags: str, said: str = "") -> list[str | None]:
+            self.ends(0, fleet.run("v2", "dropped", "restore", "users.fax", "--into-existing", *flags), said)
+            return [fleet.sql(tenant, "SELECT fax FROM users")[0][0] for tenant in TENANTS]
+
+        self.ends(0, fleet.run("v2", "dropped", "restore", "users.fax", "--as", "fax_before"))
+        for tenant in ("acme", "far"):
+            fleet.sql(tenant, "ALTER TABLE users ADD fax text")
+        self.ends(65, fleet.run("v2", "dropped", "restore", "users.fax", "--into-existing"), "tenant birch:")
+        fleet.sql("acme", "UPDATE users SET fax = NULL")
+        fleet.sql("birch", "ALTER TABLE users ADD fax text")
+        self.assertEqual(faxes_after(), [None, "birch", "far"])
+        self.assertEqual(faxes_after("--tenant", "acme"), TENANTS)
+        fleet.sql("far", "UPDATE users SET fax = 'later'")
+        self.assertEqual(faxes_after("--overwrite"), TENANTS)
+        fleet.sql("far", "UPDATE users SET fax = 'later'")
+        self.assertEqual(faxes_after("--overwrite", said="skipped 3 tenants"), ["acme", "birch", "later"])
+
+    def test_a_repeated_restore_does_not_bring_back_deleted_rows(self) -> None:
+        fleet = self.deployed(m0002_empty="-- syzygy:stage post_deploy\nTRUNCATE users;")
+        self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
+        self.ends(0, fleet.run("v2", "dropped", "restore", "users", "--into-existing", "--tenant", "acme"))
+        fleet.sql("acme", "DELETE FROM users")
+        self.ends(0, fleet.run("v2", "dropped", "restore", "users", "--into-existing"))
+        self.assertEqual([len(fleet.sql(tenant, "SELECT id FROM users")) for tenant in TENANTS], [0, 1, 1])
+
     def test_a_paused_backfill_does_not_hold_up_the_other_tenants(self) -> None:
         update = "UPDATE users SET email = lower(email) WHERE email <> lower(email);"
         fleet = self.deployed(m0002_lower=f"-- syzygy:stage pre_deploy\n-- syzygy:backfill background\n{update}")
