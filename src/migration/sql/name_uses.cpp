@@ -186,8 +186,9 @@ bool searches_all_schemas(std::string_view statement, const Analysis& analysis) 
     if (token.is_any({"CURRENT_SCHEMA", "REGCLASS", "REGTYPE", "TO_REGCLASS", "TO_REGTYPE"}) ||
         token.text.ends_with("_is_visible"))
       return false;
-    searches |= token.is_any({"INFORMATION_SCHEMA", "PG_CLASS", "PG_CONSTRAINT", "PG_ENUM", "PG_INDEXES", "PG_POLICIES",
-                              "PG_PROC", "PG_TABLES", "PG_TRIGGER", "PG_TYPE", "PG_VIEWS"});
+    searches |= token.is_any({"INFORMATION_SCHEMA", "PG_CLASS", "PG_CONSTRAINT", "PG_ENUM", "PG_INDEXES", "PG_MATVIEWS",
+                              "PG_POLICIES", "PG_POLICY", "PG_PROC", "PG_RULES", "PG_SEQUENCES", "PG_STATISTIC_EXT",
+                              "PG_TABLES", "PG_TRIGGER", "PG_TYPE", "PG_VIEWS"});
   }
   return searches;
 }

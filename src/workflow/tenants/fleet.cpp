@@ -11,6 +11,7 @@
 #include "workflow/run/rollback_advice.h"
 #include "workflow/tenants/guards.h"
 #include "workflow/tenants/pass_lock.h"
+#include "workflow/tenants/visit.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/suggested_command.h"
 
@@ -25,6 +26,15 @@ activity::Tenants::Work tenants_work_of(const Config& config) {
   using Work = activity::Tenants::Work;
   if (!config.revert_to.empty()) return Work::kRevert;
   return config.pre_deploy ? Work::kPreDeploy : config.post_deploy ? Work::kPostDeploy : Work::kOther;
+}
+
+// `leveled`: by this pass. A step is applied in a tenant whoever ran it, but not reverted in one that never had it.
+std::string pass_summary(const TenantsOutcome& outcome, bool reverts, std::size_t leveled) {
+  const std::size_t level = outcome.total - outcome.behind;
+  const std::string tenants = quantity(outcome.total, "tenant");
+  if (!reverts) return fmt::format("applied in {} of {}", level, tenants);
+  return fmt::format("reverted in {} of {}", leveled, tenants) +
+         (level > leveled ? fmt::format("; {} needed no revert", level - leveled) : "");
 }
 
 }  // namespace
@@ -175,6 +185,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
                                  : reverts      ? "the steps that the lead lacks"
                                                 : "the lead's steps");
   const std::size_t steps_before = outcome_.steps_done;
+  std::size_t leveled = 0;
   std::vector<FailedTenant> failed;
   bool is_text_refused = false;
   Attempt<void> ended;
@@ -187,7 +198,10 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     log.begin_tenant(name, outcome_.total - outcome_.behind, outcome_.total);
     is_held = false;
     const Attempt<void> visited = pass.stop.stop_requested() ? interruption() : visit(follower, log, tenant.index);
-    if (visited && tenant.is_behind) --outcome_.behind;
+    if (visited && tenant.is_behind) {
+      --outcome_.behind;
+      ++leveled;
+    }
     if (visited || (is_held && tenant.can_wait)) continue;
     // An error of the lead is not this tenant's, and would recur for every other.
     ended = pass.stop.stop_requested() ? interruption() : from_plan(lead_.refresh(pass.run));
@@ -199,7 +213,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
   }
   report_activity();
   const bool has_news = !is_sign_up() && (outcome_.steps_done > steps_before || (!failed.empty() && !step_.empty()));
-  log.end(!has_news ? "" : reverts ? "reverted" : "applied", outcome_.total - outcome_.behind, outcome_.total);
+  log.end(has_news ? pass_summary(outcome_, reverts, leveled) : "");
   if (!ended) return ended;
   if (!failed.empty()) return std::unexpected(failure_of_tenants(failed));
   if (!gate) gate.error().error.message.insert(0, behind_text() + ": ");
@@ -267,7 +281,7 @@ Attempt<void> Fleet::require_no_revert() const {
 void Fleet::warn_of_surplus() const {
   if (ahead_.empty() || lead_.unfinished_revert()) return;
   context_.reporter.warn(
-      "the lead lacks migration " + first_surplus_.value + ", which is applied in " + some_tenant_names(ahead_) +
+      "the lead lacks migration " + first_surplus_.value + ", which is applied in " + tenant_names_text(ahead_) +
       ". If a run has failed or was interrupted, rerun it. The release gate judges only by the lead.");
 }
 

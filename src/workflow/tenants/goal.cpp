@@ -46,6 +46,13 @@ const migration::AppliedStep* StepSet::find(const StepId& id) const {
   return migration::read_step_checksum(row.content) ? nullptr : &row;
 }
 
+const migration::AppliedStep* StepSet::lowest() const {
+  for (const auto& [id, position] : positions_) {
+    if (repeatable_file(id).empty()) return &rows_[position];
+  }
+  return nullptr;
+}
+
 void take_step(std::vector<migration::AppliedStep>& rows, const Step& step) {
   const bool is_up = step.direction == Direction::kUp;
   std::erase_if(rows, [&](const migration::AppliedStep& row) {
@@ -81,13 +88,19 @@ void Goal::find_baselines() {
   }
 }
 
+// A squash replaces the earlier migrations only once the lead has it.
+bool Goal::has_first_file() const {
+  const StepId& first = directory_.front().id;
+  return steps_.contains(first) || implied_.contains(first);
+}
+
 void Goal::find_unknown() {
   const auto half_finished = migration::whole_migrations(directory_, steps_.rows()).half_finished;
   for (const migration::AppliedStep& row : steps_.rows()) {
     const StepId id = migration::migration_id(row.id);
     const migration::Migration* file = order_.find(row.id);
     if (file == nullptr) file = order_.find(id);
-    const bool is_squashed = file == nullptr && order_.precedes(row.id, directory_.front().id);
+    const bool is_squashed = file == nullptr && order_.precedes(row.id, directory_.front().id) && has_first_file();
     // Without its steps file, a migration would run further than it has in the lead.
     const bool is_known = file != nullptr && has_text_of(*file, row) && (file->step > 0 || !half_finished.contains(id));
     if (!is_known && !is_squashed) unknown_.push_back(row.id);
@@ -97,10 +110,22 @@ void Goal::find_unknown() {
   }
 }
 
+// Whether the tenant was created from a later release's squash or baseline, which contains that migration.
+bool Goal::began_after(const StepId& id, const StepSet& tenant) const {
+  const migration::AppliedStep* start = tenant.lowest();
+  if (start == nullptr || order_.find(start->id) != nullptr) return false;
+  if (!repeatable_file(id).empty() || !order_.precedes(id, start->id)) return false;
+  if (start->id.value.ends_with(migration::kBaselineSuffix)) return true;
+  // A migration with a low ID may also have been merged late.
+  const migration::AppliedStep* replaced = steps_.find(id);
+  const migration::AppliedStep* squash = steps_.find(start->id);
+  return replaced != nullptr && squash != nullptr && replaced < squash;
+}
+
 bool Goal::wants(const StepId& id, const StepSet& tenant) const {
   // The earlier text may be unable to replace the one that a failed run has left.
   if (are_texts_of_one_file(id, tried_) && tenant.contains(tried_)) return false;
-  return steps_.contains(id) || implied_.contains(id);
+  return (steps_.contains(id) || implied_.contains(id)) && !began_after(id, tenant);
 }
 
 // Otherwise the files are older than the step.
@@ -109,6 +134,7 @@ bool Goal::is_deleted(const StepId& id) const {
     return std::ranges::none_of(directory_,
                                 [&](const migration::Migration& file) { return are_texts_of_one_file(file.id, id); });
   }
+  if (order_.precedes(id, directory_.front().id)) return has_first_file();
   const auto is_later = [&](const migration::Migration& file) {
     return !file.repeatable && order_.precedes(id, file.id);
   };

@@ -24,6 +24,8 @@ class StepSet {
   // The step's row, or that of its migration if that ran as written. Null if there is neither.
   [[nodiscard]] const migration::AppliedStep* find(const StepId& id) const;
   [[nodiscard]] bool contains(const StepId& id) const { return find(id) != nullptr; }
+  // The row with the lowest ID, other than a repeatable migration's. Null if there is none.
+  [[nodiscard]] const migration::AppliedStep* lowest() const;
   [[nodiscard]] const std::vector<migration::AppliedStep>& rows() const { return rows_; }
 
  private:
@@ -73,6 +75,8 @@ class Goal {
  private:
   void find_baselines();
   void find_unknown();
+  [[nodiscard]] bool has_first_file() const;
+  [[nodiscard]] bool began_after(const StepId& id, const StepSet& tenant) const;
   [[nodiscard]] bool is_deleted(const StepId& id) const;
   void add_lacked(const StepSet& tenant, Standing& standing) const;
 

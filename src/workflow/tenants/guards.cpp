@@ -17,6 +17,10 @@
 namespace syzygy::workflow {
 namespace {
 
+// Only a replay can tell a skipped change from one that the block's condition rightly omits.
+constexpr const char* kFindSkippedChanges =
+    ". After this run, syzygy drift names the tenants that lack the change; give it to them in a new migration";
+
 // For each application with a history in that database: whether it began as the tenant of a lead.
 using HistoryOrigins = std::map<std::string, bool>;
 
@@ -71,7 +75,8 @@ Result<void> confine_steps(const Context& context, const TenantList& list, Migra
   const bool is_sign_up = !is_lead && !config.lead->tenant.empty();
   if (is_lead || is_sign_up) {
     for (const migration::PlannedStep& step : steps) {
-      for (const std::string& warning : migration::catalog_search_warnings(step)) context.reporter.warn(warning);
+      for (const std::string& warning : migration::catalog_search_warnings(step))
+        context.reporter.warn(warning + kFindSkippedChanges);
     }
   }
   if (is_lead) layout.created = migration::created_by(migrations.directory());

@@ -2,16 +2,15 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <span>
+#include <utility>
 
 #include "base/join.h"
+#include "workflow/tenants/visit.h"
 
 namespace syzygy::workflow {
 namespace {
 
 constexpr std::size_t kTenantErrorsShownMax = 3;
-constexpr std::size_t kTenantNamesShownMax = 10;
 
 }  // namespace
 
@@ -25,11 +24,11 @@ void PassLog::begin_tenant(const std::string& name, std::size_t level, std::size
   next_progress_ = db::Deadline(kLineEvery);
 }
 
-void PassLog::end(const std::string& done, std::size_t level, std::size_t total) {
+void PassLog::end(const std::string& summary) {
   reporter_.show("");
   if (omitted_ > 0)
     reporter_.info("omitted " + quantity(omitted_, "line") + " about single tenants; --output json has all row counts");
-  if (!done.empty()) reporter_.info(fmt::format("{}: {} in {} of {}", step_, done, level, quantity(total, "tenant")));
+  if (!summary.empty()) reporter_.info(step_ + ": " + summary);
 }
 
 bool PassLog::admits(std::size_t number) {
@@ -53,12 +52,6 @@ void PassLog::warn(const std::string& line) {
   }
 }
 
-std::string some_tenant_names(const std::vector<std::string>& names) {
-  const std::size_t shown = std::min(names.size(), kTenantNamesShownMax);
-  return join_text(std::span(names).first(shown), ", ") +
-         (shown < names.size() ? fmt::format(" and {} more", names.size() - shown) : "");
-}
-
 Failure failure_of_tenants(const std::vector<FailedTenant>& failed) {
   std::string message;
   std::vector<std::string> names;
@@ -67,7 +60,7 @@ Failure failure_of_tenants(const std::vector<FailedTenant>& failed) {
       message += "tenant " + tenant.name + ": " + tenant.failure.error.message + "\n";
     names.push_back(tenant.name);
   }
-  message += "No later step has run. Repair " + some_tenant_names(names) + ", and rerun this command.";
+  message += "No later step has run. Repair " + tenant_names_text(names) + ", and rerun this command.";
   if (failed.size() > kTenantErrorsShownMax) message += " Without --tenant, a command visits every tenant.";
   Failure failure = failed.front().failure;
   failure.error.message = std::move(message);

@@ -17,8 +17,8 @@ class PassLog final : public Reporter {
   PassLog(Reporter& reporter, std::string step) : reporter_(reporter), step_(std::move(step)) {}
 
   void begin_tenant(const std::string& name, std::size_t level, std::size_t total);
-  // `done` is "applied" or "reverted"; empty if no step has run or failed.
-  void end(const std::string& done, std::size_t level, std::size_t total);
+  // `summary` is empty if no step has run or failed.
+  void end(const std::string& summary);
 
   void info(const std::string& line) override;
   void warn(const std::string& line) override;
@@ -47,8 +47,6 @@ struct FailedTenant {
   Failure failure;
 };
 
-// "acme, birch and 38 more"
-std::string some_tenant_names(const std::vector<std::string>& names);
 // It has the exit code of the first. REQUIRES: there is one.
 Failure failure_of_tenants(const std::vector<FailedTenant>& failed);
 

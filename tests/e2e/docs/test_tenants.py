@@ -73,12 +73,19 @@ class NewProject(TenantExamples):
             ),
             Block("text", "exit 65\n"),
             *examples("Restore one tenant"),
+            sh("rm migrations/0003_fax.sql", "export SYZYGY_RELEASE=v4"),
+            *examples("Start from a dump, or squash"),
+            sh(
+                """psql "$DATABASE_URL" -c "CREATE SCHEMA elm; INSERT INTO customers (schema_name) VALUES ('elm')" """,
+                "syzygy migrate --tenant elm",
+            ),
             sh("kill %1"),
         ]
         self.follow(blocks, DATABASE_URL=self.create("shop"), SHARD_URL=self.create("shard"))
         both = "SELECT fax, phone FROM acme.users UNION ALL SELECT fax, phone FROM birch.users"
         self.assertEqual(self.rows("shop", both), [("555", None), ("556", None)])
         self.assertEqual(self.rows("shard", "SELECT fax, phone FROM dune.users"), [])
+        self.assertEqual(self.rows("shop", "SELECT fax, phone FROM elm.users"), [])
 
 
 class ShellLoop(TenantExamples):

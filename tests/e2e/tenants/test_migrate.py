@@ -10,17 +10,45 @@ REQUIRE_EMAIL = "ALTER TABLE users ALTER COLUMN email SET NOT NULL;"
 REVERSIBLE_PHONE = ADD_PHONE + "\n-- syzygy:down\nALTER TABLE users DROP COLUMN phone;"
 
 
+class Squashes(RunTest):
+    def sign_up(self, fleet, release, tenant):
+        fleet.add_tenant(tenant)
+        self.ends(0, fleet.run(release, "migrate", "--tenant", tenant))
+        self.assertIn(tenant, fleet.having("email"))
+
+    def test_sign_ups_before_and_after_a_squash_is_marked(self):
+        fleet = self.deployed()
+        fleet.release("squashed", m0002_squash=USERS)
+        self.sign_up(fleet, "squashed", "before")
+        self.ends(0, fleet.run("squashed", "history", "mark-applied", "0002", "--requires", "0001", "--reason", "squash"))
+        self.sign_up(fleet, "squashed", "after")
+        self.ends(0, fleet.run("v1", "migrate", "--tenant", "after"), "0 applied")
+        self.ends(0, fleet.run("squashed", *PRE))
+        self.sign_up(fleet, "v1", "old")
+        self.assertEqual([fleet.applied(name) for name in ("before", "after", "old")], [["0001", "0002"], ["0002"], ["0002"]])
+
+    def test_an_older_release_does_not_repeat_what_a_baseline_contains(self):
+        fleet = self.fleet("acme")
+        for release, base, file, sql in (("v1", "", "V1__a", USERS), ("v2", "v1", "B1__a", USERS), ("fix", "v1", "V2__b", ADD_PHONE)):
+            fleet.release(release, base)
+            (fleet.checkout(release) / f"migrations/{file}.sql").write_text(sql)
+        self.ends(0, fleet.run("v1", *PRE))
+        self.sign_up(fleet, "v2", "birch")
+        self.ends(0, fleet.run("fix", *PRE))
+        self.assertEqual(fleet.applied("birch"), ["1-baseline", "2"])
+
+
 class Failures(RunTest):
     def test_a_failing_tenant_stops_each_stage(self):
         fleet = self.deployed(m0002_phone=REVERSIBLE_PHONE, m0003_email=REQUIRE_EMAIL, m0004_fax=DROP_FAX)
         fleet.sql("acme", "ALTER TABLE users ADD COLUMN phone int; UPDATE users SET email = NULL")
-        failed = self.ends(80, fleet.run("v2", *PRE, "--output", "json"), "0002: applied in 1 of 2 tenants", "Repair acme")
+        failed = self.ends(80, fleet.run("v2", *PRE, "--output", "json"), "0002: applied in 1 of 2 tenants", "Repair tenant acme")
         self.assertEqual(json.loads(failed.out)["tenants"], {"total": 2, "behind": 1, "failed": 1})
         fleet.release("edited", "v1", m0002_phone="ALTER TABLE users ADD COLUMN IF NOT EXISTS phone text;")
-        self.ends(65, fleet.run("edited", *PRE), "Repair birch")
+        self.ends(65, fleet.run("edited", *PRE), "Repair tenant birch")
         self.assertEqual([fleet.applied(name) for name in ALL], [["0001"], ["0001"], ["0001", "0002"]])
-        self.ends(0, fleet.run("v1", *PRE), "the lead lacks migration 0002, which is applied in birch")
-        self.ends(0, fleet.follow("v2", advice(failed, "migrate")))
+        self.ends(0, fleet.run("v1", *PRE), "the lead lacks migration 0002, which is applied in tenant birch")
+        self.ends(0, fleet.follow("v2", advice(failed, "migrate")), "reverted in 1 of 2 tenants; 1 needed no revert")
         self.assertEqual(fleet.having("phone"), ["acme"])
 
         fleet.sql("acme", "ALTER TABLE users DROP COLUMN phone")
@@ -33,12 +61,23 @@ class Failures(RunTest):
         self.ends(0, fleet.run("v2", *POST))
         self.assertEqual(fleet.having("fax"), [])
 
+    def test_a_writer_that_holds_a_row_delays_only_its_tenant(self):
+        fleet = self.deployed(m0002_fax="-- syzygy:stage pre_deploy\n-- syzygy:backfill\nUPDATE users SET fax = '+' || fax;")
+        fleet.sql("acme", "INSERT INTO users SELECT id, '', '555' FROM generate_series(2, 3000) id")
+        with fleet.connect("acme") as writer, writer.transaction():
+            writer.execute("UPDATE users SET fax = '777' WHERE id = 2000")
+            self.ends(80, fleet.run("v2", *PRE, "--lock-patience", "1s"), "applied in 1 of 2 tenants", f"session {writer.info.backend_pid}")
+        self.assertEqual(fleet.applied(LEAD), ["0001"])
+        self.ends(0, fleet.run("v2", *PRE))
+        self.assertEqual(fleet.sql("acme", "SELECT fax, count(*) FROM users GROUP BY 1 ORDER BY 1"), [("+555", 2999), ("+777", 1)])
+        self.assertEqual(fleet.sql("birch", "SELECT fax FROM users"), [("+555",)])
+
     def test_an_index_that_one_tenant_rejects_is_abandoned_in_the_others(self):
         fleet = self.deployed(m0002_email="-- syzygy:stage pre_deploy\nCREATE UNIQUE INDEX by_email ON users (email);")
         fleet.configure("v2", steps_files=True)
         self.ends(0, fleet.run("v2", "split", "migrations/0002_email.sql"))
         fleet.sql("birch", "INSERT INTO users VALUES (2, 'a@example.com')")
-        failed = self.ends(80, fleet.run("v2", *PRE), "Repair birch")
+        failed = self.ends(80, fleet.run("v2", *PRE), "Repair tenant birch")
         self.ends(0, fleet.follow("v2", advice(failed, "abandon")))
         self.assertEqual(fleet.sql(LEAD, "SELECT FROM pg_class WHERE relname = 'by_email'"), [])
 
@@ -78,7 +117,7 @@ class Failures(RunTest):
         fleet = self.deployed(m0002_fax=REVERSIBLE_DROP)
         self.ends(0, fleet.run("v2", *POST))
         self.ends(0, fleet.run("v2", *PRE, "--revert-to", "0001", "--tenants", "SELECT 'acme'"))
-        self.ends(65, fleet.run("v1", *PRE), "Repair birch")
+        self.ends(65, fleet.run("v1", *PRE), "Repair tenant birch")
         refused = self.ends(65, fleet.run("v2", "migrate", "--tenant", "birch"), "which the lead has reverted")
         self.ends(0, fleet.follow("v2", advice(refused, "migrate")), "dropped restore")
         self.assertEqual(fleet.having("fax"), ALL)
