@@ -17,3 +17,6 @@ set_tests_properties(python_imports_test PROPERTIES TIMEOUT 60 LABELS unit)
 
 add_test(NAME parser_patches_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/parser_patches_test.py ${CMAKE_COMMAND})
 set_tests_properties(parser_patches_test PROPERTIES TIMEOUT 60 LABELS unit)
+
+add_test(NAME nested_try_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/nested_try_test.py)
+set_tests_properties(nested_try_test PROPERTIES TIMEOUT 60 LABELS unit)

@@ -362,10 +362,11 @@ Result<void> recreate_dependents(CopySession& session, const std::vector<Copy>& 
   Differences found = SYZYGY_TRY(Comparison(session, copies, copy, destination, table).run());
   if (!found.harmless.empty() || !found.indexes.empty()) {
     for (const Statements& group : found.harmless) {
-      SYZYGY_TRY(session.write("recreate a definition", [&]() -> db::Sql<void> {
+      const auto recreate = [&]() -> db::Sql<void> {
         SYZYGY_TRY(session.prepare_to_alter(table.sql));
         return apply_groups(session, {group});
-      }));
+      };
+      SYZYGY_TRY(session.write("recreate a definition", recreate));
     }
     for (const KeptDefinition& index : found.indexes) SYZYGY_TRY(build_index(session, table, index));
     table = SYZYGY_TRY(require_table(session, destination.table));

@@ -100,10 +100,11 @@ Result<void> Filler::fill(const FillWork& work, const RestoreObserver& observer,
     RestoreMark next = wanted_;
     next.next_page = std::min(end, wanted_.next_page + pages);
     const auto began = db::Steady::now();
-    SYZYGY_TRY(advance("restore a batch of rows", next, [&]() -> db::Sql<void> {
+    const auto restore_batch = [&]() -> db::Sql<void> {
       if (with_each) SYZYGY_TRY(with_each());
       return run_batch(work, {wanted_.next_page, next.next_page});
-    }));
+    };
+    SYZYGY_TRY(advance("restore a batch of rows", next, restore_batch));
     wanted_ = next;
     pages = next_batch_pages(pages, db::since(began), work.is_in_use ? kBatchTimeInUse : kBatchTimeUnused);
     if (observer.on_batch) observer.on_batch(static_cast<double>(next.next_page) / static_cast<double>(end));

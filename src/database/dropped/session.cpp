@@ -94,20 +94,22 @@ Result<std::uint64_t> CopySession::count(std::string_view doing, const std::stri
 
 Result<db::Rows> CopySession::read_as_application(std::string_view doing, const std::string& query) {
   db::Rows rows;
-  SYZYGY_TRY(write(doing, [&]() -> db::Sql<void> {
+  const auto read_rows = [&]() -> db::Sql<void> {
     SYZYGY_TRY(use_application_path());
     rows = SYZYGY_TRY(db_->query(query));
     return {};
-  }));
+  };
+  SYZYGY_TRY(write(doing, read_rows));
   return rows;
 }
 
 Result<bool> CopySession::accepts(const std::string& statement) {
   bool is_accepted = false;
-  SYZYGY_TRY(write("try a statement", [&]() -> db::Sql<void> {
+  const auto try_statement = [&]() -> db::Sql<void> {
     is_accepted = SYZYGY_TRY(attempt({statement}));
     return {};
-  }));
+  };
+  SYZYGY_TRY(write("try a statement", try_statement));
   return is_accepted;
 }
 

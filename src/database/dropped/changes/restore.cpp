@@ -71,13 +71,14 @@ class ChangeRestore {
   }
 
   Result<ChangesRestored> forecast() {
-    SYZYGY_TRY(inspect("compare the copy with the tables", [&]() -> db::Sql<void> {
+    const auto compare = [&]() -> db::Sql<void> {
       SYZYGY_TRY(plan("forecast", {kOrderSql, kForecastSql}));
       result_.counts.clear();
       const auto outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
       add_outcomes(outcomes);
       return {};
-    }));
+    };
+    SYZYGY_TRY(inspect("compare the copy with the tables", compare));
     SYZYGY_TRY(jobs_without_triggers());
     return result_;
   }
@@ -87,13 +88,14 @@ class ChangeRestore {
     destination_ = found.front()[0];
     if (found.front()[1] == "t")
       return refusal("RESTORE_EXISTS", escape_controls(destination_) + " already exists; pass another name to --as");
-    SYZYGY_TRY(inspect("create the table", [&]() -> db::Sql<void> {
+    const auto create = [&]() -> db::Sql<void> {
       SYZYGY_TRY(plan("export", {}));
       if (!options_.dry_run) SYZYGY_TRY(run_block(kExportSql));
       const auto rows = SYZYGY_TRY(session_.db().query(expand_block("select count(*) from {work}_nets", work_)));
       result_.exported = count_in(rows.front().front());
       return {};
-    }));
+    };
+    SYZYGY_TRY(inspect("create the table", create));
     return result_;
   }
 
@@ -122,13 +124,14 @@ class ChangeRestore {
   }
 
   Result<void> mark(std::string_view doing, const std::optional<RestoreMark>& next, bool is_complete = false) {
-    SYZYGY_TRY(while_holding_logs(doing, [&]() -> db::Sql<void> {
+    const auto write_marks = [&]() -> db::Sql<void> {
       for (const Copy& log : logs_) {
         SYZYGY_TRY(drop_staging(session_, log));
         SYZYGY_TRY(write_mark(session_, log, next, is_complete));
       }
       return {};
-    }));
+    };
+    SYZYGY_TRY(while_holding_logs(doing, write_marks));
     for (Copy& log : logs_) log.restore = next;
     SYZYGY_KILL_POINT("restore.marked");
     return {};
@@ -190,10 +193,11 @@ class ChangeRestore {
       SYZYGY_KILL_POINT("restore.planned");
       SYZYGY_TRY(run_batches(on_batch));
       db::Rows outcomes;
-      SYZYGY_TRY(while_holding_logs("count the restored rows", [&]() -> db::Sql<void> {
+      const auto read_outcomes = [&]() -> db::Sql<void> {
         outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
         return {};
-      }));
+      };
+      SYZYGY_TRY(while_holding_logs("count the restored rows", read_outcomes));
       const std::uint64_t returned_before = result_.returned();
       add_outcomes(outcomes);
       if (result_.skipped() == 0 || result_.returned() == returned_before) break;
@@ -209,14 +213,15 @@ class ChangeRestore {
     std::uint64_t total = 0;
     for (const auto& [number, job] : jobs_) total += job.rows;
     for (std::uint64_t done = 0; done < total;) {
-      SYZYGY_TRY(while_holding_logs("restore a batch of rows", [&]() -> db::Sql<void> {
+      const auto restore_batch = [&]() -> db::Sql<void> {
         const auto position = SYZYGY_TRY(session_.db().query("select max(passed) from " + work_ + "_position"));
         done = count_in(position.front().front());
         if (done >= total) return {};
         SYZYGY_TRY(session_.execute(kChangeBatchSettings));
         SYZYGY_TRY(session_.use_application_path());
         return session_.execute(call);
-      }));
+      };
+      SYZYGY_TRY(while_holding_logs("restore a batch of rows", restore_batch));
       SYZYGY_KILL_POINT("restore.advanced");
       on_batch(static_cast<double>(done) / static_cast<double>(total));
     }
