@@ -68,7 +68,7 @@ def _compiled_in(build: str, program: str) -> set[str]:
     ninja = ("ninja", "-C", build, "-t")
     link_line = _output(*ninja, "commands", program).splitlines()[-1].split()
     objects = [name for name in _output(*ninja, "inputs", program).splitlines() if name.endswith(".o")]
-    headers = (line.strip() for line in _output(*ninja, "deps", *objects).splitlines() if line.startswith(" "))
+    headers = {line.strip() for line in _output(*ninja, "deps", *objects).splitlines() if line.startswith(" ")}
     files = {os.path.realpath(os.path.join(build, name)) for name in (*headers, *(word for word in link_line if word.endswith(".a")))}
     ours = (Path(__file__).resolve().parents[1], Path(build).resolve())
     return {file for file in files if not any(map(Path(file).is_relative_to, ours))}

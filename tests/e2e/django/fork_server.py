@@ -29,17 +29,27 @@ PRELOADED = (
     "django.template.defaulttags",
     "django.views.generic",
     "urllib.request",
+    "configparser",
+    "django.core.cache.backends.locmem",
+    "django.utils.translation.reloader",
+    "django.views.csrf",
+    "django.views.debug",
 )
 # The client, without its commands, whose base classes depend on the installed apps. test_presence.py and tests/frameworks import it normally.
 _CLIENT = (
     "apps",
     "dropped.keeper",
+    "large_tables",
+    "lint.options",
     "lint.project",
     "lint.report",
     "observed.observer",
     "online.executor",
+    "protection",
     "recovery",
     "regions",
+    "row_security",
+    "rows.executor",
     "stages.writing",
     "take_back.command",
 )

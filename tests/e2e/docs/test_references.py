@@ -4,6 +4,7 @@ docs/reference.md is compared with that help (SYZYGY_REWRITE=1 regenerates it).
 Run by ctest (e2e_docs_references) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
 
+import functools
 import glob
 import os
 import re
@@ -27,6 +28,7 @@ OTHERS = set(
 )
 
 
+@functools.cache
 def pages() -> Dict[str, str]:
     found = [os.path.join(ROOT, name) for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md", "client/python/README.md")]
     found += [os.path.join(ROOT, name) for name in ("client/python/CHANGELOG.md", "client/wasm/README.md")]
@@ -40,6 +42,7 @@ def pages() -> Dict[str, str]:
     return texts
 
 
+@functools.cache
 def headings(text: str) -> Set[str]:
     """As a link names them: "What may it do?" is #what-may-it-do."""
     return {re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in re.findall(r"^#+ (.*)", text, re.MULTILINE)}

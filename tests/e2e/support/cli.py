@@ -1,11 +1,13 @@
 """What the binaries say of themselves."""
 
+import functools
 import os
 import re
 import subprocess
 from typing import Set
 
 
+@functools.cache
 def help_of(*command: str) -> str:
     """The complete help. The daemon has only --help."""
     flag = "--help" if os.path.basename(command[0]) == "syzygyd" else "--help-all"

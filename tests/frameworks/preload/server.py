@@ -8,6 +8,10 @@ import runpy
 import signal
 import socket
 import sys
+from pathlib import Path
+
+# Not imported, because the command's PYTHONPATH may have another package named `tests`.
+run_and_exit = runpy.run_path(str(Path(__file__).parents[2] / "e2e/support/quick_exit.py"))["run_and_exit"]
 
 
 def accept() -> socket.socket:
@@ -39,7 +43,9 @@ def run(client: socket.socket) -> None:
         runpy.run_path(sys.argv[0], run_name="__main__")
 
 
+gc.disable()
 for module in sys.argv[1:]:
     importlib.import_module(module)
 gc.freeze()  # or each child's collector would copy every page
-run(accept())
+gc.enable()
+run_and_exit(lambda: run(accept()))
