@@ -44,6 +44,13 @@ foreach(module IN LISTS modules)
   endif()
 endforeach()
 
+# The suite runs only a sample of these (support/size.py).
+foreach(module check.test_advice_oracle gate.test_repeatables split.test_moves_oracle split.test_oracle split.test_patterns_oracle
+    steps.test_format tenants.test_oracle)
+  string(REPLACE .test_ _ name e2e_${module}_long)
+  e2e_python(${name} tests.e2e.${module} SYZYGY_LONG=1)
+  syzygy_label(long ${name})
+endforeach()
 e2e_python(e2e_daemon_restart_every_moment tests.e2e.daemon.test_restart SYZYGY_LONG=1)
 e2e_python(e2e_daemon_hostile_long tests.e2e.daemon.test_hostile SYZYGY_LONG=1)
 e2e_command(e2e_kill_loop -m tests.e2e.kill_loop --rounds 12 --seed 1 --state ${CMAKE_BINARY_DIR}/kill-loop)

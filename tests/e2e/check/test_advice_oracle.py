@@ -10,11 +10,12 @@ from ..advice_oracle.batch import follow_advice
 from ..advice_oracle.shapes import tool_shapes
 from ..advice_oracle.subjects import rule_examples
 from ..support.processes import ScratchDirectory
+from ..support.size import LONG, long_only
 
 SEED = int(os.environ.get("SYZYGY_SEED", "1"))
 SUBJECTS = {subject.name: subject for subject in (*rule_examples(), *tool_shapes())}
 APPLIED = ("prisma/renamed-field", "drizzle/unique-and-drop", "knex/update-and-unique", "alembic/filled-column")
-ONE_IN = 8  # of the others, whose releases are not applied
+ONE_IN = 8 if LONG else 16  # of the others, whose releases are not applied
 UNWRAP = r"sed -zE 's/\n {4}([^ |])/ \1/g; s/([a-z]{4}:)\n {6}/\1 /g'"  # one line for each fix
 REPLAY = "To see the messages: python -m tests.e2e.advice_oracle NAME --trace"
 
@@ -59,6 +60,7 @@ class FaultyAdviceTest(unittest.TestCase):
         edit = "s/: -- syzygy:stage post_deploy/: -- syzygy:stage pre_deploy/"
         self.assertIn("was not announced", self.faults("drizzle/unique-and-drop", edit))
 
+    @long_only
     def test_a_command_that_forgets_an_earlier_answer(self):
         edit = "s/ --stage [0-9]+=[a-z_]+( --stage)/\\1/"
         self.assertIn("leads back to a question that was answered", self.faults("alembic/two-types", edit))
@@ -67,9 +69,11 @@ class FaultyAdviceTest(unittest.TestCase):
         edit = "s/(or: .*: -- syzygy:stage) post_deploy/\\1 STAGE/"
         self.assertIn("cannot be applied as printed", self.faults("unbatched-update/1", edit))
 
+    @long_only
     def test_a_waiver_that_does_not_name_its_harm(self):
         self.assertIn("old code: fails", self.faults("rename-table/1", "s/(old|new|running) code|one release/something/g", applies=True))
 
+    @long_only
     def test_a_fix_that_does_not_declare_its_loss(self):
         faults = self.faults("alembic/filled-column", "s/; login then misses later changes/ in old code and new code/", applies=True)
         self.assertRegex(faults, "login=once: a write is lost")

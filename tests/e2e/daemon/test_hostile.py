@@ -17,8 +17,8 @@ from ..support.daemon import Daemon
 from ..support.garbage import PREFACE, Garbage, call, frame
 from ..support.processes import ScratchDirectory, wait_until
 from ..support.site import syzygy
+from ..support.size import LONG
 
-LONG = bool(os.environ.get("SYZYGY_LONG"))
 TOKEN = "0123456789abcdef0123456789abcdef"
 MEGABYTE = 1 << 20
 MEMORY = int(os.environ.get("SYZYGY_TEST_MEMORY", "1"))  # how many times as much a sanitizer takes

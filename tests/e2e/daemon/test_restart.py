@@ -19,6 +19,7 @@ from typing import Dict, List, NamedTuple, Optional, Tuple
 
 from ..support.daemon import Daemon
 from ..support.processes import BOUND, SLOWNESS, Process, ScratchDirectory, wait_until
+from ..support.size import LONG
 
 PARTIES = ("eu-west", "us-east", "ap-south")
 SCALED = (
@@ -269,7 +270,7 @@ def play(test: unittest.TestCase, case: Case) -> str:
 
 class Restart(unittest.TestCase):
     def test_every_moment(self) -> None:
-        cases = [case for case in daemon_cases() + client_cases() if case.quick or os.environ.get("SYZYGY_LONG")]
+        cases = [case for case in daemon_cases() + client_cases() if case.quick or LONG]
         hit: Counter = Counter()
         failures = []
         with concurrent.futures.ThreadPoolExecutor(max_workers=6) as pool:

@@ -28,7 +28,7 @@ from .releases.ordinary import CHANGES, Change, first_design
 from .releases.project import Project, constant_defaults
 from .shop import CLIENT
 
-RELEASES = int(os.environ.get("SYZYGY_RELEASES", "25"))
+RELEASES = int(os.environ.get("SYZYGY_RELEASES", "10"))
 SEED = int(os.environ.get("SYZYGY_SEED", "1"))
 RELEASES_PER_PROJECT = 5
 DECISIONS_MAX = 0.2  # of the releases. A short run may exceed it by three standard deviations

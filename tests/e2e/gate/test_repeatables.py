@@ -14,9 +14,10 @@ from dataclasses import dataclass
 
 from ..support.regions import Shop
 from ..support.site import CliTest, Ended, Site
+from ..support.size import LONG
 
 SEED = int(os.environ.get("SYZYGY_SEED", "1"))
-SEQUENCES = int(os.environ.get("SYZYGY_SEQUENCES", "3"))
+SEQUENCES = int(os.environ.get("SYZYGY_SEQUENCES", "3" if LONG else "1"))
 VIEWS = ("fees", "totals")
 LATE = 1000  # texts from this number on are post-deploy
 

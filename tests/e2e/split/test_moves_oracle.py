@@ -6,9 +6,10 @@ from dataclasses import replace
 from ..split_oracle.moves.cases import generate_case
 from ..split_oracle.moves.shapes import SHAPES
 from ..split_oracle.moves.trial import violations
+from ..support.size import LONG, long_only
 
 SEED = 1
-CASES = [generate_case(SEED, number) for number in range(3 * len(SHAPES))]
+CASES = [generate_case(SEED, number) for number in range((3 if LONG else 1) * len(SHAPES))]
 
 
 class MovesTest(unittest.TestCase):
@@ -16,6 +17,7 @@ class MovesTest(unittest.TestCase):
         found = [(case.number, violation.aspect, violation.detail) for case, violation in violations(CASES)]
         self.assertEqual(found, [], f"To see a case: python -m tests.e2e.split_oracle.moves --seed {SEED} --replay CASE")
 
+    @long_only
     def test_without_the_reverse_old_code_reads_outdated_values(self):
         one_way = [replace(case, copies_back=False) for case in CASES[: len(SHAPES)]]
         found = {case.shape.kind: violation.aspect for case, violation in violations(one_way)}

@@ -7,6 +7,7 @@ from pathlib import Path
 from unittest import mock
 
 from ..split_oracle.batch import Batch
+from ..split_oracle.cases import generate_case
 from ..split_oracle.floors import missed_floors
 from ..split_oracle.history.trial import run_history
 from ..split_oracle.races import race_release
@@ -15,6 +16,7 @@ from ..split_oracle.results import Result, Verdict
 from ..split_oracle.servers import Servers
 from ..split_oracle.workspace import Workspace
 from ..support.processes import ScratchDirectory
+from ..support.size import LONG, long_only
 
 SEED = 1
 CASES = 150
@@ -52,12 +54,16 @@ def violated(results):
     return [result.number for result in results if result.verdict is Verdict.VIOLATED]
 
 
+def first_of_each_kind() -> list[int]:
+    return sorted({generate_case(SEED, number).change.kind: number for number in reversed(range(CASES))}.values())
+
+
 class GeneratedCasesTest(unittest.TestCase):
     results: list[Result]
 
     @classmethod
     def setUpClass(cls):
-        cls.results = Batch(SEED).run(range(CASES))
+        cls.results = Batch(SEED).run(range(CASES) if LONG else first_of_each_kind())
         print(summarize(cls.results))
 
     def test_no_case_violates_the_contract(self):
@@ -93,6 +99,7 @@ class ScratchTest(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, SYZYGY=str(wrapper)))
 
 
+@long_only
 class FaultySplitTest(ScratchTest):
     """The oracle can fail."""
 

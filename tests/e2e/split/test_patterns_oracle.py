@@ -5,9 +5,10 @@ from dataclasses import replace
 
 from ..split_oracle.patterns.cases import EDITS, generate_case
 from ..split_oracle.patterns.trial import violations
+from ..support.size import LONG, long_only
 
 SEED = 1
-CASES = [generate_case(SEED, number) for number in range(2 * len(EDITS))]
+CASES = [generate_case(SEED, number) for number in range((2 if LONG else 1) * len(EDITS))]
 
 
 class PatternsTest(unittest.TestCase):
@@ -15,6 +16,7 @@ class PatternsTest(unittest.TestCase):
         found = [(case.number, violation.aspect, violation.detail) for case, violation in violations(CASES)]
         self.assertEqual(found, [], f"To see a case: python -m tests.e2e.split_oracle.patterns --seed {SEED} --replay CASE")
 
+    @long_only
     def test_faulty_triggers_are_noticed(self):
         moves = [replace(case, uses_migrate=False) for case in CASES if case.moved]
         for fault, right, wrong in (

@@ -24,7 +24,7 @@ class Batch:
     kinds: str = ""  # skips the cases whose kind does not start with this
     installations: Sequence[str] = ("",)  # bin directories of PostgreSQL, each of which runs every case; empty for the default
 
-    def run(self, numbers: range, jobs: int = 1, progress: Callable[[list[Result]], None] = lambda results: None) -> list[Result]:
+    def run(self, numbers: Sequence[int], jobs: int = 1, progress: Callable[[list[Result]], None] = lambda results: None) -> list[Result]:
         """The results do not depend on `jobs`. `progress` receives those so far, from time to time."""
         size = min(_CASES_PER_SERVER, -(-len(numbers) // jobs))
         shares = [numbers[first : first + size] for first in range(0, len(numbers), size)]
@@ -36,7 +36,7 @@ class Batch:
                 progress(results)
         return results
 
-    def _run_share(self, numbers: range) -> list[Result]:
+    def _run_share(self, numbers: Sequence[int]) -> list[Result]:
         results = []
         with ExitStack() as stack:
             workspace = stack.enter_context(closing(Workspace()))

@@ -6,11 +6,12 @@ import unittest
 
 from ..split_oracle.cases import generate_case
 from ..support.project import Project
+from ..support.size import LONG
 from ..support.steps import FIRST_FORMAT, INDEX, RENAME, SECOND_FORMAT, SOURCE, STEPS, USERS, StepsTest, commit
 
 LOCAL = ("migrate", "--local")
 BRIDGE = "--bridge-renames"
-SEED, CASES = int(os.environ.get("SYZYGY_SEED", "1")), int(os.environ.get("SYZYGY_FORMAT_CASES", "25"))
+SEED, CASES = int(os.environ.get("SYZYGY_SEED", "1")), int(os.environ.get("SYZYGY_FORMAT_CASES", "25" if LONG else "10"))
 
 
 class SecondFormat(StepsTest):

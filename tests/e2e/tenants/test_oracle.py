@@ -4,6 +4,7 @@ import os
 import unittest
 from urllib.parse import quote
 
+from ..support.size import long_only
 from ..tenant_oracle import disturbances
 from ..tenant_oracle.releases import Change
 from ..tenant_oracle.team import SETTINGS, Team
@@ -35,6 +36,7 @@ class TenantOracle(unittest.TestCase):
             print(*log, f"Replay with SYZYGY_SEED={seed}", sep="\n")
             raise
 
+    @long_only
     def test_a_loop_drops_a_column_of_the_old_release(self):
         episode = Episode(Change.DROP, disturbances.undisturbed, disturbances.straggler)
         with self.assertRaisesRegex(AssertionError, "a request of v1 has failed in .* does not exist"):
