@@ -1,14 +1,13 @@
 """What init, capture and check do for Rails, and what the initializer shows to it."""
 
 import json
-import re
 import shutil
 import unittest
 from pathlib import Path
 
 from ..capture.case import CaptureTest, columns, mark, sql
 from ..capture.projects import Rails
-from ..support.diagnostics import unwrapped
+from ..support.diagnostics import diagnostics_in, split_arguments
 from ..support.processes import ScratchDirectory
 from ..support.repository import Repository
 
@@ -198,22 +197,20 @@ class Branches(RailsTest):
         self.split()
         self.migrate()
 
-    def test_the_advised_backfill_runs_in_the_time_zone_of_rails(self):
+    def test_an_advised_and_a_marked_backfill_run_in_the_time_zone_of_rails(self):
         [(name,)] = sql(self.url, "SELECT current_database()")
         sql(self.url, f"""ALTER DATABASE "{name}" SET timezone = 'Asia/Tokyo'; INSERT INTO accounts DEFAULT VALUES""")
-        update = "UPDATE accounts SET name = extract(hour FROM to_timestamp(0))"
-        self.app.write(2, "hour", f'execute "{update}"')
-        advice = self.split(code=65).out
-        self.assertIn("lines in the captured SQL file", unwrapped(advice))
-        markers = "".join(re.findall(r"(?m)^ +(-- syzygy:\w.*\n)", advice))
-        self.assertIn("backfill", markers)
-        [file] = self.app.files("*_hour.sql")
-        file.write_text(file.read_text().replace(update, markers + update))
+        self.app.write(2, "advised", 'execute "UPDATE accounts SET name = extract(hour FROM to_timestamp(0))"')
+        self.app.write(3, "marked", 'execute "UPDATE accounts SET fax = extract(hour FROM to_timestamp(0))"')
+        question = diagnostics_in(self.split(code=65).out)[0]
+        self.ends(0, self.split(*split_arguments(question.fixes[0])), "runs in batches")
+        [file] = self.app.files("*_marked.sql")
+        file.write_text(file.read_text().replace("UPDATE accounts", "-- syzygy:stage pre_deploy\n-- syzygy:backfill\nUPDATE accounts"))
         self.ends(0, self.app.syzygy("check"))
         self.capture(self.app, "--check")
         self.migrate("--pre-deploy")
-        self.assertEqual(sql(self.url, "SELECT name FROM accounts"), [("0",)])
-        self.assertIn(("20240101000002",), sql(self.url, self.app.history))
+        self.assertEqual(sql(self.url, "SELECT name, fax FROM accounts"), [("0", "0")])
+        self.assertLessEqual({("20240101000002",), ("20240101000003",)}, set(sql(self.url, self.app.history)))
 
     def test_a_new_capture_keeps_the_markers(self):
         def write(column):
