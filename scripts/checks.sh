@@ -317,7 +317,7 @@ check_frameworks() {
   run_frameworks ${SYZYGY_FRAMEWORKS:-} ${sample:+--only syzygy --changes drop}
 }
 
-check_frameworks_ci() { run_frameworks rails hibernate django --only syzygy --changes rename drop; }
+check_frameworks_ci() { run_frameworks rails hibernate django --only syzygy --changes rename drop --jobs 3; }
 
 # Django 6 needs Python 3.12, which Debian 12 lacks. SYZYGY_TEST_PYTHON names one to use instead of conda-forge's.
 check_django() {
@@ -437,5 +437,5 @@ check_rootless() {
 check_package() {
   prepare_empty_systems
   make_packages tarball deb wheel image
-  python3 -B -m tests.package
+  SYZYGY_PACKAGE_SAMPLE=$sample python3 -B -m tests.package
 }
