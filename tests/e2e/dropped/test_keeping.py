@@ -240,6 +240,13 @@ class WhoMayRead(DroppedTest):
 
 
 class BesideTheApplication(DroppedTest):
+    def test_a_locked_table_is_not_blamed_on_the_history(self):
+        self.migrate(USERS)
+        with self.postgres.connect(self.database) as holder, holder.transaction():
+            holder.execute("LOCK users")
+            self.migrate(DROP_FAX, "--lock-patience", "200ms", code=FAILED, said=["the copy of the dropped data"])
+        self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
+
     def test_the_gate_is_asked_again_after_a_copy_that_blocks_no_write(self):
         self.write(USERS)
         coordination = [*self.app.coordination(), "--dir", self.app.site.dir, "--keep-dropped", "7d"]

@@ -40,7 +40,7 @@ EarlyResult StepRunner::retry(const StepContext& context, const TransactionSpec&
       if (result) return std::move(*result);
       done = std::unexpected(std::move(result.error()));
     }
-    Rejection refused = rejection_of(std::move(done.error()), transaction.statement, "the history update");
+    Rejection refused = rejection_of(std::move(done.error()), transaction.statement, transaction.purpose);
     if (!waiter.retries(refused, db::since(began))) return result_of(refused, left);
   }
 }

@@ -49,6 +49,7 @@ struct TransactionSpec {
   bool announces = false;  // its statements are the step's, and are reported as they start
   bool flushes = true;
   std::vector<db::Submitted> prelude = {};
+  const char* purpose = "the history update";  // names its own queries when they wait or fail
 };
 
 // The copies that have been taken for a step.

@@ -13,7 +13,9 @@ namespace syzygy::applier {
 namespace {
 
 TransactionSpec copy_transaction(bool flushes) {
-  return {.kill_points = {"target_copy_before_commit", "target_copy_after_commit"}, .flushes = flushes};
+  return {.kill_points = {"target_copy_before_commit", "target_copy_after_commit"},
+          .flushes = flushes,
+          .purpose = "the copy of the dropped data"};
 }
 
 std::string listed_objects(const std::vector<std::string>& objects) {
