@@ -56,8 +56,8 @@ std::vector<std::string> prepared_names(std::string_view statement) {
 // A prepared statement survives the rollback of an attempt. DEALLOCATE ALL would also remove those of a pooler.
 std::string deallocation_of(const std::string& name) {
   return as_do_block(fmt::format(
-      "begin if exists (select from pg_catalog.pg_prepared_statements where from_sql and name = {}::pg_catalog.name) "
-      "then execute {}; end if; end",
+      "begin if exists (select from pg_catalog.pg_prepared_statements where from_sql and name = {}::pg_catalog.name "
+      "and prepare_time < pg_catalog.now()) then execute {}; end if; end",
       quoted_literal(name), quoted_literal("deallocate " + quoted_identifier(name))));
 }
 
