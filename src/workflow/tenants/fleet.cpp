@@ -37,6 +37,31 @@ std::string pass_summary(const TenantsOutcome& outcome, bool reverts, std::size_
          (level > leveled ? fmt::format("; {} needed no revert", level - leveled) : "");
 }
 
+// A tenant that began with a Flyway baseline runs no migration below it, and the baseline predates one that is merged
+// late.
+Attempt<void> refuse_step_below_baseline(const Goal& goal, const Census& census, const Step& next) {
+  const auto is_later = [&](const migration::AppliedStep& row) {
+    return !history::is_repeatable(row.id) && migration::IdOrder{}(next.id, row.id);
+  };
+  const auto is_later_baseline = [&](const migration::AppliedStep& row) {
+    return row.id.value.ends_with(migration::kBaselineSuffix) && is_later(row);
+  };
+  const bool is_merged_late = next.direction == Direction::kUp && !history::is_repeatable(next.id) &&
+                              std::ranges::any_of(goal.steps().rows(), is_later);
+  if (!is_merged_late) return {};
+  for (std::size_t i = 0; i < census.surveyed.size(); ++i) {
+    const auto& applied = census.surveyed[i].steps->applied;
+    const auto baseline = std::ranges::find_if(applied, is_later_baseline);
+    if (baseline == applied.end()) continue;
+    return fleet_failure(
+        kExitPlan, "BELOW_TENANT_BASELINE",
+        fmt::format("migration {} would not run in {}, which began with {}. Give the migration a "
+                    "version above that of every baseline, and rerun the command.",
+                    next.id.value, tenant_names_text({census.list.tenants[i].name}), baseline->id.value));
+  }
+  return {};
+}
+
 }  // namespace
 
 Fleet::Fleet(const Context& context, const MigrateOptions& args, Connect connect, Lead& lead, TenantList list)
@@ -111,6 +136,7 @@ Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
     return std::vector<Due>(census_.surveyed.size(), Due{0, true, false});
   }
   census_ = SYZYGY_TRY(from_plan(take_census(context_, lead_, pass.run != nullptr)));
+  if (pass.next != nullptr) SYZYGY_TRY(refuse_step_below_baseline(*goal, census_, pass.next->step));
   outcome_.total = census_.surveyed.size();
   outcome_.behind = 0;
   outcome_.failed.clear();

@@ -27,6 +27,12 @@ bool has_text_of(const migration::Migration& file, const migration::AppliedStep&
          (file.steps_file && !file.steps_file->refusal && row.content.starts_with(file.steps_file->source));
 }
 
+// For a release that lacks the baseline's file.
+bool has_passed_baseline(const StepSet& lead, const StepId& id) {
+  return id.value.ends_with(migration::kBaselineSuffix) &&
+         lead.contains(StepId{id.value.substr(0, id.value.size() - migration::kBaselineSuffix.size())});
+}
+
 }  // namespace
 
 bool checksums_agree(const std::string& left, const std::string& right) {
@@ -174,7 +180,8 @@ Standing Goal::standing_of(const SurveyedSteps& surveyed) const {
   for (const migration::AppliedStep& row : tenant.rows()) {
     if (const migration::AppliedStep* of_lead = steps_.find(row.id)) {
       standing.has_other_text |= !checksums_agree(row.content, of_lead->content);
-    } else if (!implied_.contains(row.id) && !order_.precedes(row.id, directory_.front().id)) {
+    } else if (!implied_.contains(row.id) && !has_passed_baseline(steps_, row.id) &&
+               !order_.precedes(row.id, directory_.front().id)) {
       standing.surplus.push_back(row.id);
       if (row.stage == Stage::kPostDeploy) standing.surplus_post_deploy.push_back(row.id);
     }

@@ -34,7 +34,12 @@ class Squashes(RunTest):
             (fleet.checkout(release) / f"migrations/{file}.sql").write_text(sql)
         self.ends(0, fleet.run("v1", *PRE))
         self.sign_up(fleet, "v2", "birch")
-        self.ends(0, fleet.run("fix", *PRE))
+        migration = fleet.checkout("fix") / "migrations/V2__b.sql"
+        merged_late = migration.rename(migration.with_name("V0.5__b.sql"))
+        self.ends(65, fleet.run("fix", *PRE, "--allow-out-of-order"), "0.5 would not run in tenant birch")
+        self.assertEqual(fleet.having("phone"), [])
+        merged_late.rename(migration)
+        self.assertNotIn("the lead lacks", self.ends(0, fleet.run("fix", *PRE)).err)
         self.assertEqual(fleet.applied("birch"), ["1-baseline", "2"])
 
 
