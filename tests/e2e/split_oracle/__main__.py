@@ -40,7 +40,7 @@ def main() -> int:
     failed = bool(_violated(results))
     for version in sorted({result.version for result in results}):
         own = [result for result in results if result.version == version]
-        missed = [] if arguments.kind else missed_floors(own)
+        missed = [] if arguments.kind else missed_floors(own, standard_errors=2)
         print(f"\nPostgreSQL {version}\n{summarize(own)}", *(f"\nFLOOR MISSED: {floor}" for floor in missed))
         failed |= bool(missed)
     print(f"\nFinished in {time.monotonic() - start:.0f} s. To see a case: --seed {arguments.seed} --replay CASE")
