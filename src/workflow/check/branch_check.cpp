@@ -320,8 +320,6 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   options.severities = SYZYGY_TRY(or_exit(kExitUsage, chosen_severities(config, {})));
   for (const migration::Rule* caveat : kCaveatRules)
     options.severities.try_emplace(std::string(caveat->id), migration::Severity::kNote);
-  LiveSchema live;
-  SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(context, args.database, live, options)));
 
   report.problems = SYZYGY_TRY(or_exit(kExitUsage, check_merged(config, report.base, files, there)));
   add_name_conflicts(there, report.base, files, report.problems);
@@ -333,21 +331,23 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), listing)));
     return report;
   }
+  const std::vector<bool> pending = pending_of(config, *migrations, files);
+  LiveSchema live;
+  SYZYGY_TRY(or_exit(kExitUsage, consult_catalog(context, args.database, *migrations, pending, live, options)));
   for (const Error& fault : faults_of_steps_files(config, files, listing, *migrations))
     report.problems.push_back(problem_of(fault));
   const auto stale =
       SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
   std::ranges::copy(stale, std::back_inserter(report.problems));
   if (!stale.empty()) return report;  // objections to such steps would only mislead
-  const auto crossings = check_tenant_boundary(context, *migrations, pending_of(config, *migrations, files));
+  const auto crossings = check_tenant_boundary(context, *migrations, pending);
   std::ranges::copy(crossings, std::back_inserter(report.problems));
   const auto format = migration::choose_format(listing, config.format);
   if (format && *format == &migration::kFlyway) {
     const auto java = SYZYGY_TRY(or_exit(kExitUsage, check_java_migrations(config, report.base)));
     std::ranges::copy(java, std::back_inserter(report.problems));
     options.repeatables = SYZYGY_TRY(or_exit(kExitUsage, repeatables_of_base(config, report.base, files, listing)));
-    const auto conflicts =
-        check_repeatables(config, *migrations, pending_of(config, *migrations, files), options.repeatables);
+    const auto conflicts = check_repeatables(config, *migrations, pending, options.repeatables);
     std::ranges::copy(conflicts, std::back_inserter(report.problems));
     if (!conflicts.empty()) return report;  // their fixes change the stages
   }
@@ -357,7 +357,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
     put_verdict_first(branch_verdict(config, *migrations, files, args, options.repeatables), *migrations, report);
   }
-  std::ranges::move(check_rails_columns(config, report.base, *migrations, pending_of(config, *migrations, files)),
+  std::ranges::move(check_rails_columns(config, report.base, *migrations, pending),
                     std::back_inserter(report.problems));
   return report;
 }

@@ -8,6 +8,7 @@
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
 #include "migration/sql/sqlite_replay.h"
+#include "workflow/check/working_catalog.h"
 #include "workflow/database_access.h"
 #include "workflow/edit/obstacles.h"
 #include "workflow/project.h"
@@ -62,38 +63,6 @@ void add_repeatables(const std::vector<migration::Migration>& migrations,
   }
 }
 
-// Whether the migration tells the working schema from `public`, which an unqualified name stands for otherwise.
-bool distinguishes_schemas(const migration::Migration& migration, const LiveSchema& live) {
-  constexpr auto kDialect = migration::Dialect::kPostgres;
-  if (!migration.schema.empty()) return true;
-  const auto is_explicit = [&](const migration::ObjectName& name) {
-    return name.schema == live.working_schema ||
-           (name.schema == "public" && live.schema.exists({name.kind, live.working_schema, name.name}));
-  };
-  const auto names_schema = [&](const migration::Action& action) {
-    return is_explicit(action.object) || is_explicit(action.on) || is_explicit(action.other) ||
-           migration::sets(action, "search_path");
-  };
-  const auto statements = migration::statements_of(kDialect, migration.up);
-  return statements && std::ranges::any_of(*statements, [&](const migration::Statement& statement) {
-           const migration::Analysis analysis = migration::analyze_statement(kDialect, statement.text);
-           return std::ranges::any_of(analysis.actions, names_schema);
-         });
-}
-
-// The catalog, with names as the pending ones of `migrations` write them. `applied` has the files of the others.
-Result<LiveSchema> catalog_for(const Context& context, std::span<const migration::Migration> migrations,
-                               const std::set<std::string>& applied) {
-  const Config& config = context.config;
-  auto live = SYZYGY_TRY(context.database.catalog(context, config.database, CatalogNames::kQualified));
-  if (live.working_schema.empty() || live.working_schema == "public" || !config.tenants.empty()) return live;
-  const auto needs_qualified_names = [&](const migration::Migration& migration) {
-    return !applied.contains(migration.up.path) && distinguishes_schemas(migration, live);
-  };
-  if (std::ranges::any_of(migrations, needs_qualified_names)) return live;
-  return context.database.catalog(context, config.database, CatalogNames::kUnqualified);
-}
-
 }  // namespace
 
 Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
@@ -114,7 +83,10 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
       if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
     }
     if (dialect == migration::Dialect::kPostgres) {
-      auto live = SYZYGY_TRY(catalog_for(context, std::span(migrations.data(), &migration + 1), applied));
+      std::vector<bool> pending;
+      for (const migration::Migration& one : std::span(migrations.data(), &migration + 1))
+        pending.push_back(!applied.contains(one.up.path));
+      auto live = SYZYGY_TRY(working_catalog(context, config.database, migrations, pending));
       before.database = std::move(live.schema);
       for (const std::string& definition : live.definitions)
         before.database->add_definition(migration::analyze_statement(dialect, definition).actions.front());

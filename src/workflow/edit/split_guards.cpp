@@ -49,9 +49,10 @@ db::Sql<std::string> obstacle_of(db::Driver& database, const GuardedBlock& block
   if (error.kind == db::SqlError::Kind::kLost) return std::unexpected(std::move(error));
   constexpr std::string_view kRaised = "P0001";
   if (error.state != kRaised) return "";
-  const std::string line = error.message.substr(0, error.message.find('\n'));
-  const std::size_t severity = line.find(":  ");
-  return severity == std::string::npos ? line : line.substr(severity + 3);
+  // "ERROR: cause. HINT: advice". That advice is for a run of `migrate`.
+  const std::string line = error.message.substr(0, error.message.rfind(". HINT: "));
+  const std::size_t severity = line.find(": ");
+  return severity == std::string::npos ? line : line.substr(severity + 2);
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "migration/source/markers.h"
 #include "migration/source/steps.h"
 #include "workflow/check/git.h"
+#include "workflow/check/working_catalog.h"
 #include "workflow/keep_changed.h"
 #include "workflow/lint/exposed_down.h"
 #include "workflow/pending/steps_checks.h"
@@ -125,14 +126,15 @@ std::vector<bool> select_pending(const std::vector<migration::Migration>& migrat
 
 }  // namespace
 
-Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
-                             migration::LintOptions& options) {
+Result<void> consult_catalog(const Context& context, const std::string& database,
+                             const std::vector<migration::Migration>& migrations, const std::vector<bool>& pending,
+                             LiveSchema& live, migration::LintOptions& options) {
   if (database.empty() || options.dialect != migration::Dialect::kPostgres) return {};
   if (!context.config.tenants.empty()) {
     context.reporter.info("note: the lead's table sizes say nothing about the tenants', so lint does not use them");
     return {};
   }
-  live = SYZYGY_TRY(context.database.catalog(context, database, CatalogNames::kQualified));
+  live = SYZYGY_TRY(working_catalog(context, database, migrations, pending));
   options.catalogue = &live.schema;
   options.server = live.server;
   options.server_known = true;
@@ -177,9 +179,9 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
     applied = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Applied::kEverywhere));
     migration::match_history(directory.migrations, applied);
   }
-  LiveSchema live;
-  SYZYGY_TRY(consult_catalog(context, config.database, live, options));
   const std::vector<bool> selected = select_pending(directory.migrations, files, applied);
+  LiveSchema live;
+  SYZYGY_TRY(consult_catalog(context, config.database, directory.migrations, selected, live, options));
 
   options.unseen = !directory.refused.empty();
   migration::LintReport report = migration::lint_with_steps(directory.migrations, selected, options);

@@ -22,8 +22,9 @@ struct Linted {
 Result<Linted> lint_directory(const Context& context, const LintRequest& args, bool fingerprints);
 
 // Lets the rules see the catalog of a PostgreSQL database. It is kept in `live`, which must outlive the options.
-Result<void> consult_catalog(const Context& context, const std::string& database, LiveSchema& live,
-                             migration::LintOptions& options);
+Result<void> consult_catalog(const Context& context, const std::string& database,
+                             const std::vector<migration::Migration>& migrations, const std::vector<bool>& pending,
+                             LiveSchema& live, migration::LintOptions& options);
 
 // Removes the note overwritten-data where keep_changed keeps the rows.
 void omit_kept_changes(const Config& config, const std::vector<migration::Migration>& migrations,

@@ -1,4 +1,4 @@
-"""`split --database` finds an unqualified table through the connection's search path."""
+"""With --database, `split` and `lint` find an unqualified table through the connection's search path."""
 
 import unittest
 
@@ -48,6 +48,24 @@ class SearchPath(ProjectTest):
     def test_a_refusal_does_not_advise_the_given_flag(self):
         refused = self.ends(65, self.split(self.shop(RENAME("missing")), code=65), "check the name")
         self.assertNotIn("--database", refused.err)
+
+    def test_a_foreign_key_to_a_namesake_needs_a_qualified_table(self):
+        shop = self.shop("ALTER TABLE users ALTER team TYPE bigint;")
+        shop.sql("CREATE TABLE teams AS TABLE other.teams; ALTER TABLE teams ADD PRIMARY KEY (id)")
+        shop.sql("ALTER TABLE other.users ADD CONSTRAINT shared_team FOREIGN KEY (team) REFERENCES public.teams")
+        refused = self.ends(65, self.split(shop, code=65), "constraint shared_team", "would be lost with it. Remove the cause, or apply")
+        self.assertNotRegex(refused.err, "--database|ERROR")
+        shop.site.write(m0001_change="ALTER TABLE other.users ALTER team TYPE bigint;")
+        definitions = shop.sql(DEFINITIONS)
+        self.split(shop)
+        self.ends(0, shop.run("migrate", "--local"))
+        self.assertEqual(shop.sql(DEFINITIONS), definitions)
+
+    def test_a_small_namesake_does_not_excuse_blocking_a_large_table(self):
+        for table, code in (("users", 1), ("public.users", 0)):
+            shop = self.shop(f"CREATE INDEX by_feeling ON {table} (feeling);")
+            shop.sql("INSERT INTO other.users (id) SELECT generate_series(2, 300000); ANALYZE")
+            self.ends(code, shop.run("lint", "--database", shop.env["DATABASE_URL"]))
 
 
 if __name__ == "__main__":
