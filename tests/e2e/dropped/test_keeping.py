@@ -240,11 +240,12 @@ class WhoMayRead(DroppedTest):
 
 
 class BesideTheApplication(DroppedTest):
-    def test_a_locked_table_is_not_blamed_on_the_history(self):
+    def test_a_wait_of_the_copy_names_the_session(self):
         self.migrate(USERS)
         with self.postgres.connect(self.database) as holder, holder.transaction():
             holder.execute("LOCK users")
-            self.migrate(DROP_FAX, "--lock-patience", "200ms", code=FAILED, said=["the copy of the dropped data"])
+            limits = ("--lock-timeout", "50ms", "--lock-patience", "1s")
+            self.migrate(DROP_FAX, *limits, code=FAILED, said=[f"users, held by session {holder.info.backend_pid}"])
         self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
 
     def test_the_gate_is_asked_again_after_a_copy_that_blocks_no_write(self):

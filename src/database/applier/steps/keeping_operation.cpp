@@ -6,6 +6,7 @@
 #include "applier/copy_messages.h"
 #include "applier/progress.h"
 #include "applier/repeat.h"
+#include "applier/statements.h"
 #include "base/join.h"
 #include "base/name.h"
 
@@ -16,6 +17,19 @@ TransactionSpec copy_transaction(bool flushes) {
   return {.kill_points = {"target_copy_before_commit", "target_copy_after_commit"},
           .flushes = flushes,
           .purpose = "the copy of the dropped data"};
+}
+
+// The copies read tables that the step will lock exclusively.
+db::LockRequest locks_of_copies(const migration::PlannedStep& step) {
+  db::LockRequest request = lock_request(step, 0, step.statements.size());
+  std::erase_if(request.wanted, [](const db::LockRequest::Wanted& wanted) {
+    return wanted.lock.mode != migration::LockMode::kAccessExclusive;
+  });
+  for (db::LockRequest::Wanted& wanted : request.wanted) {
+    wanted.lock.mode = migration::LockMode::kAccessShare;
+    wanted.lock.with_indexes = false;
+  }
+  return request;
 }
 
 std::string listed_objects(const std::vector<std::string>& objects) {
@@ -111,7 +125,10 @@ ApplyResult KeepingOperation::keep_and_apply(const std::string& unkept) {
 
 // Only a copy whose original is untouched is replaced, so that of a statement which has committed remains.
 EarlyResult KeepingOperation::plan(const std::string& unkept) {
-  return runner_.in_transaction(copy_transaction(false), [&](const db::RunOptions&) -> db::Sql<void> {
+  LockWaiter waiter = runner_.lock_waiter(locks_of_copies(step_));
+  TransactionSpec transaction = copy_transaction(false);
+  transaction.waiter = &waiter;
+  return runner_.in_transaction(transaction, [&](const db::RunOptions&) -> db::Sql<void> {
     SYZYGY_TRY(runner_.require_pending());
     if (!step_.step.atomic) {
       const auto mark = SYZYGY_TRY(runner_.session().ledger().begun(step_.step.id));

@@ -51,6 +51,8 @@ std::string_view name_in_pg_locks(migration::LockMode mode) {
 // not conflict with itself.
 bool conflict(migration::LockMode wanted, migration::LockMode held) {
   switch (wanted) {
+    case migration::LockMode::kAccessShare:
+      return held == migration::LockMode::kAccessExclusive;
     case migration::LockMode::kShareUpdateExclusive:
       return held >= migration::LockMode::kShareUpdateExclusive;
     case migration::LockMode::kShare:
