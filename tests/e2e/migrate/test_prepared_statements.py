@@ -17,6 +17,7 @@ MIGRATIONS = [
     f"PREPARE Fill AS {INSERT}; EXECUTE fill; DEALLOCATE fill;",
     f"""PREPARE "O'dd $1" (int) AS {INSERT}; EXECUTE "O'dd $1" (1);""",
     f"DO $$ BEGIN PREPARE fill AS {INSERT}; END $$; EXECUTE fill;",
+    f"DO $$ BEGIN EXECUTE format('PREPARE dynamic AS %s', '{INSERT}'); END $$; EXECUTE dynamic;",
     f"PREPARE fill AS {INSERT}; DO $$ BEGIN IF false THEN PREPARE fill AS SELECT 2; END IF; END $$; EXECUTE fill;",
     f"-- syzygy:no-transaction\nPREPARE earlier AS {INSERT}; BEGIN; PREPARE fill AS SELECT 1; EXECUTE earlier; COMMIT;",
 ]

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 
 #include "db/pacing.h"
 #include "db/postgres/session_reuse.h"
@@ -36,12 +37,17 @@ std::string joined_statements(const std::vector<std::string>& statements) {
   return fmt::format("{}", fmt::join(statements, "; "));
 }
 
-// The names that a PREPARE, or the code of a DO block, gives to prepared statements.
+// The names that a PREPARE, or the code or dynamic SQL of a DO block, gives to prepared statements.
 std::vector<std::string> prepared_names(std::string_view statement) {
   constexpr auto kPostgres = migration::Dialect::kPostgres;
   std::vector<std::string> commands;
   if (migration::begins_with(kPostgres, statement, {"PREPARE"})) commands.emplace_back(statement);
-  if (migration::begins_with(kPostgres, statement, {"DO"})) commands = migration::string_values(kPostgres, statement);
+  if (migration::begins_with(kPostgres, statement, {"DO"})) {
+    for (const std::string& code : migration::string_values(kPostgres, statement)) {
+      commands.push_back(code);
+      std::ranges::move(migration::string_values(kPostgres, code), std::back_inserter(commands));
+    }
+  }
   std::vector<std::string> names;
   for (const std::string& command : commands) {
     const std::vector<std::string> words = migration::names_in(kPostgres, command);
