@@ -66,6 +66,10 @@ class SplitTest(BranchTest):
         self.assertIn("-- syzygy:ignore late-unique-drop", self.split(both.format("text"), "post_deploy", code=REFUSED))
         self.split("-- syzygy:ignore late-unique-drop because sizes stay unique\n" + both.format("text"), "post_deploy")
 
+    def test_an_answer_says_that_it_serves_every_statement_on_its_line(self):
+        self.assertIn("every statement on line 1", self.split(UPDATE.rstrip() + CONVERT, "1=post_deploy"))
+        self.assertNotIn("every statement", self.split(UPDATE + CONVERT, "1=post_deploy", "2=post_deploy"))
+
     def test_questions_that_are_asked_together_can_be_answered_together_or_apart(self):
         self.assertRegex(
             self.split(UPDATE + CONVERT, code=REFUSED), r"(?s)--stage 1=post_deploy\n.*:2:1: error: changes the type.*--stage 2="

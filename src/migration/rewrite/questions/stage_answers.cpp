@@ -108,6 +108,19 @@ class AnswerScope {
   bool used_ = false;  // the answer without a line
 };
 
+std::optional<std::string> note_on_shared_line(const Migration& migration, const SplitOptions& scoped) {
+  if (scoped.answers.empty()) return std::nullopt;
+  const auto statements = statements_of(scoped.dialect, migration.up).value_or(std::vector<Statement>{});
+  const auto shared = std::ranges::adjacent_find(statements, [&](const Statement& first, const Statement& second) {
+    return first.place.line == second.place.line && scoped.answers.contains(first.place.line);
+  });
+  if (shared == statements.end()) return std::nullopt;
+  return fmt::format(
+      "{}: --stage answers the questions about every statement on line {}; to answer them separately, put each "
+      "statement on its own line",
+      migration.up.path, shared->place.line);
+}
+
 // Zero if the text is not a positive number.
 std::size_t line_number(std::string_view text) {
   std::size_t line = 0;
@@ -170,7 +183,7 @@ std::optional<std::string> note_on_shared_answer(const Migration& migration, con
   for (const auto& [line, answer] : scoped.answers) {
     if (!given.answers.contains(line)) lines.push_back(line);
   }
-  if (!given.unclear || lines.size() < 2) return std::nullopt;
+  if (!given.unclear || lines.size() < 2) return note_on_shared_line(migration, scoped);
   return fmt::format("{}: --stage {} answers the questions about lines {}", migration.up.path,
                      to_string(*given.unclear), fmt::join(lines, ", "));
 }

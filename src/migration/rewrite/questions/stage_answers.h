@@ -24,7 +24,8 @@ Result<void> read_answers(const std::vector<std::string>& values, SplitOptions& 
 Result<SplitOptions> with_scoped_answers(const Migration& migration, const SplitOptions& given,
                                          const SplitAttempt& attempt);
 
-// Names the lines that --stage without a line has answered, if there are several.
+// Names the lines that --stage without a line has answered, if there are several, or else an answered line with
+// several statements.
 std::optional<std::string> note_on_shared_answer(const Migration& migration, const SplitOptions& given,
                                                  const SplitOptions& scoped);
 
