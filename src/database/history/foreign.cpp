@@ -76,8 +76,7 @@ class RecordedVersions {
   }
 
   [[nodiscard]] bool in_baseline(const KnownStep& step) const {
-    std::string_view version = step.id.value;
-    if (version.ends_with(migration::kBaselineSuffix)) version.remove_suffix(migration::kBaselineSuffix.size());
+    const std::string_view version = migration::without_baseline_suffix(step.id.value);
     return !theirs_.baseline.empty() && migration::compare_versions(version, theirs_.baseline, step.text_order) <= 0;
   }
 

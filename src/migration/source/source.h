@@ -121,6 +121,11 @@ bool same_file(std::string_view content, std::string_view other);
 // Flyway's B3__ can coexist with V3__. Its id is "3-baseline", which sorts after 3 and before 3.1.
 inline constexpr std::string_view kBaselineSuffix = "-baseline";
 
+// "3" for both of those ids.
+constexpr std::string_view without_baseline_suffix(std::string_view id) {
+  return id.ends_with(kBaselineSuffix) ? id.substr(0, id.size() - kBaselineSuffix.size()) : id;
+}
+
 // The migration of that id, or nullptr. It takes linear time; use DirectoryOrder for many ids.
 const Migration* find_migration(const std::vector<Migration>& migrations, const StepId& id);
 

@@ -13,7 +13,7 @@ namespace {
 // "1.0" and "1" are one version to Flyway.
 auto compare_flyway_versions(std::string_view a, std::string_view b) {
   for (std::string_view* version : {&a, &b}) {
-    if (version->ends_with(migration::kBaselineSuffix)) version->remove_suffix(migration::kBaselineSuffix.size());
+    *version = migration::without_baseline_suffix(*version);
     while (version->ends_with(".0")) version->remove_suffix(2);
   }
   return compare_ids(a, b);

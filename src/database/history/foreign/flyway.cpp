@@ -51,9 +51,8 @@ bool knows_flyway(const KnownStep& step) {
 
 std::vector<db::Query> keep_flyway(const KeptStep& kept) {
   const KnownStep& step = kept.step;
-  std::string version = step.id.value;
-  const bool baseline = version.ends_with(migration::kBaselineSuffix);
-  if (baseline) version.resize(version.size() - migration::kBaselineSuffix.size());
+  const std::string version(migration::without_baseline_suffix(step.id.value));
+  const bool baseline = step.id.value.ends_with(migration::kBaselineSuffix);
   if (!kept.up) return replace_row(kept, "version", version);
   std::string description = step.name;
   std::ranges::replace(description, '_', ' ');
