@@ -8,6 +8,7 @@
 
 #include "base/join.h"
 #include "base/reasons.h"
+#include "migration/source/step_identity.h"
 #include "workflow/run/rollback_advice.h"
 #include "workflow/tenants/guards.h"
 #include "workflow/tenants/pass_lock.h"
@@ -28,38 +29,14 @@ activity::Tenants::Work tenants_work_of(const Config& config) {
   return config.pre_deploy ? Work::kPreDeploy : config.post_deploy ? Work::kPostDeploy : Work::kOther;
 }
 
-// `leveled`: by this pass. A step is applied in a tenant whoever ran it, but not reverted in one that never had it.
-std::string pass_summary(const TenantsOutcome& outcome, bool reverts, std::size_t leveled) {
-  const std::size_t level = outcome.total - outcome.behind;
+// `changed` counts the tenants that this pass has brought up to date. The summary of a revert names only those, because
+// the others may never have had the step.
+std::string pass_summary(const TenantsOutcome& outcome, bool reverts, std::size_t changed) {
+  const std::size_t current = outcome.total - outcome.behind;
   const std::string tenants = quantity(outcome.total, "tenant");
-  if (!reverts) return fmt::format("applied in {} of {}", level, tenants);
-  return fmt::format("reverted in {} of {}", leveled, tenants) +
-         (level > leveled ? fmt::format("; {} needed no revert", level - leveled) : "");
-}
-
-// A tenant that began with a Flyway baseline runs no migration below it, and the baseline predates one that is merged
-// late.
-Attempt<void> refuse_step_below_baseline(const Goal& goal, const Census& census, const Step& next) {
-  const auto is_later = [&](const migration::AppliedStep& row) {
-    return !history::is_repeatable(row.id) && migration::IdOrder{}(next.id, row.id);
-  };
-  const auto is_later_baseline = [&](const migration::AppliedStep& row) {
-    return row.id.value.ends_with(migration::kBaselineSuffix) && is_later(row);
-  };
-  const bool is_merged_late = next.direction == Direction::kUp && !history::is_repeatable(next.id) &&
-                              std::ranges::any_of(goal.steps().rows(), is_later);
-  if (!is_merged_late) return {};
-  for (std::size_t i = 0; i < census.surveyed.size(); ++i) {
-    const auto& applied = census.surveyed[i].steps->applied;
-    const auto baseline = std::ranges::find_if(applied, is_later_baseline);
-    if (baseline == applied.end()) continue;
-    return fleet_failure(
-        kExitPlan, "BELOW_TENANT_BASELINE",
-        fmt::format("migration {} would not run in {}, which began with {}. Give the migration a "
-                    "version above that of every baseline, and rerun the command.",
-                    next.id.value, tenant_names_text({census.list.tenants[i].name}), baseline->id.value));
-  }
-  return {};
+  if (!reverts) return fmt::format("applied in {} of {}", current, tenants);
+  return fmt::format("reverted in {} of {}", changed, tenants) +
+         (current > changed ? fmt::format("; {} needed no revert", current - changed) : "");
 }
 
 }  // namespace
@@ -136,7 +113,7 @@ Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
     return std::vector<Due>(census_.surveyed.size(), Due{0, true, false});
   }
   census_ = SYZYGY_TRY(from_plan(take_census(context_, lead_, pass.run != nullptr)));
-  if (pass.next != nullptr) SYZYGY_TRY(refuse_step_below_baseline(*goal, census_, pass.next->step));
+  if (pass.next != nullptr) SYZYGY_TRY(require_no_baseline_above(pass.next->step));
   outcome_.total = census_.surveyed.size();
   outcome_.behind = 0;
   outcome_.failed.clear();
@@ -211,7 +188,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
                                  : reverts      ? "the steps that the lead lacks"
                                                 : "the lead's steps");
   const std::size_t steps_before = outcome_.steps_done;
-  std::size_t leveled = 0;
+  std::size_t changed = 0;
   std::vector<FailedTenant> failed;
   bool is_text_refused = false;
   Attempt<void> ended;
@@ -226,7 +203,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     const Attempt<void> visited = pass.stop.stop_requested() ? interruption() : visit(follower, log, tenant.index);
     if (visited && tenant.is_behind) {
       --outcome_.behind;
-      ++leveled;
+      ++changed;
     }
     if (visited || (is_held && tenant.can_wait)) continue;
     // An error of the lead is not this tenant's, and would recur for every other.
@@ -239,7 +216,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
   }
   report_activity();
   const bool has_news = !is_sign_up() && (outcome_.steps_done > steps_before || (!failed.empty() && !step_.empty()));
-  log.end(has_news ? pass_summary(outcome_, reverts, leveled) : "");
+  log.end(has_news ? pass_summary(outcome_, reverts, changed) : "");
   if (!ended) return ended;
   if (!failed.empty()) return std::unexpected(failure_of_tenants(failed));
   if (!gate) gate.error().error.message.insert(0, behind_text() + ": ");
@@ -302,6 +279,36 @@ Attempt<void> Fleet::require_no_revert() const {
                            migration::suggest(migration::suggested::kMigrate, command_flags(context_.config),
                                               {"--post-deploy", "--to", revert->id.value, "--break-glass",
                                                "--ignore-gate", "--reason", "..."}));
+}
+
+// The baseline lacks a migration that is merged late, but may contain a post-deploy one that the lead has postponed.
+// The histories do not tell these cases apart.
+Attempt<void> Fleet::require_no_baseline_above(const Step& next) const {
+  const auto is_later = [&](const migration::AppliedStep& row) {
+    return !history::is_repeatable(row.id) && migration::IdOrder{}(next.id, row.id);
+  };
+  const auto is_later_baseline = [&](const migration::AppliedStep& row) {
+    return row.id.value.ends_with(migration::kBaselineSuffix) && is_later(row);
+  };
+  const bool is_out_of_order = next.direction == Direction::kUp && !history::is_repeatable(next.id) &&
+                               std::ranges::any_of(history::applied_steps(lead_.snapshot()), is_later);
+  if (!is_out_of_order) return {};
+  const StepId id = migration::migration_id(next.id);
+  for (std::size_t i = 0; i < census_.surveyed.size(); ++i) {
+    const auto& applied = census_.surveyed[i].steps->applied;
+    const auto baseline = std::ranges::find_if(applied, is_later_baseline);
+    if (baseline == applied.end() || StepSet(applied).contains(next.id)) continue;
+    const Tenant& tenant = census_.list.tenants[i];
+    const Config config = SYZYGY_TRY(from_plan(tenant_config(context_.config, tenant)));
+    return fleet_failure(
+        kExitPlan, "BELOW_TENANT_BASELINE",
+        fmt::format("migration {} would not run in {}, which began with {}. Give the migration a version above that of "
+                    "every baseline, and rerun the command.\n"
+                    "If that baseline already contains the migration, record it there instead: {}",
+                    id.value, tenant_names_text({tenant.name}), baseline->id.value,
+                    migration::suggest(migration::suggested::kHistoryMarkApplied, command_flags(config), {id.value})));
+  }
+  return {};
 }
 
 void Fleet::warn_of_surplus() const {

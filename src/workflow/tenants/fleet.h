@@ -33,6 +33,8 @@ class Fleet final : public Followers {
   [[nodiscard]] std::string behind_text() const;
   // Fails while a revert has reached only some tenants, because they may have restored their data since.
   [[nodiscard]] Attempt<void> require_no_revert() const;
+  // Fails if a tenant of the last pass would skip the step, because it began with a later Flyway baseline.
+  [[nodiscard]] Attempt<void> require_no_baseline_above(const Step& next) const;
   // Of the tenants that have steps which the lead lacks.
   void warn_of_surplus() const;
   // Whether this process only waits for others.

@@ -68,7 +68,7 @@ Attempt<void> FleetTarget::prepare_tenants(const history::RunInfo& run, const mi
   // A first deployment permits no release before its last pre-deploy step, so one visit brings all steps up to that.
   if (run.first_deployment && precedes_pre_deploy(step.step)) return {};
   if (!run.first_deployment || !is_pre_deploy) SYZYGY_TRY(fleet_->level({&run, nullptr, stop}));
-  return is_pre_deploy ? apply_in_tenants(run, step, stop) : Attempt<void>{};
+  return is_pre_deploy ? apply_in_tenants(run, step, stop) : fleet_->require_no_baseline_above(step.step);
 }
 
 Attempt<void> FleetTarget::revert_in_tenants(const history::RunInfo& run, const migration::PlannedStep& step,

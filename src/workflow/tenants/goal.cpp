@@ -30,7 +30,7 @@ bool has_text_of(const migration::Migration& file, const migration::AppliedStep&
 // For a release that lacks the baseline's file.
 bool has_passed_baseline(const StepSet& lead, const StepId& id) {
   return id.value.ends_with(migration::kBaselineSuffix) &&
-         lead.contains(StepId{id.value.substr(0, id.value.size() - migration::kBaselineSuffix.size())});
+         lead.contains(StepId{std::string(migration::without_baseline_suffix(id.value))});
 }
 
 }  // namespace
@@ -52,7 +52,11 @@ const migration::AppliedStep* StepSet::find(const StepId& id) const {
   return migration::read_step_checksum(row.content) ? nullptr : &row;
 }
 
-const migration::AppliedStep* StepSet::lowest() const {
+const migration::AppliedStep* StepSet::start() const {
+  // `history mark-applied` can add a row below the baseline.
+  for (const migration::AppliedStep& row : rows_) {
+    if (row.id.value.ends_with(migration::kBaselineSuffix)) return &row;
+  }
   for (const auto& [id, position] : positions_) {
     if (repeatable_file(id).empty()) return &rows_[position];
   }
@@ -118,7 +122,7 @@ void Goal::find_unknown() {
 
 // Whether the tenant was created from a later release's squash or baseline, which contains that migration.
 bool Goal::began_after(const StepId& id, const StepSet& tenant) const {
-  const migration::AppliedStep* start = tenant.lowest();
+  const migration::AppliedStep* start = tenant.start();
   if (start == nullptr || order_.find(start->id) != nullptr) return false;
   if (!repeatable_file(id).empty() || !order_.precedes(id, start->id)) return false;
   if (start->id.value.ends_with(migration::kBaselineSuffix)) return true;

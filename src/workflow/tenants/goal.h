@@ -24,8 +24,8 @@ class StepSet {
   // The step's row, or that of its migration if that ran as written. Null if there is neither.
   [[nodiscard]] const migration::AppliedStep* find(const StepId& id) const;
   [[nodiscard]] bool contains(const StepId& id) const { return find(id) != nullptr; }
-  // The row with the lowest ID, other than a repeatable migration's. Null if there is none.
-  [[nodiscard]] const migration::AppliedStep* lowest() const;
+  // The row of a baseline, or else that with the lowest ID, other than a repeatable migration's. Null if there is none.
+  [[nodiscard]] const migration::AppliedStep* start() const;
   [[nodiscard]] const std::vector<migration::AppliedStep>& rows() const { return rows_; }
 
  private:

@@ -42,6 +42,26 @@ class Squashes(RunTest):
         self.assertNotIn("the lead lacks", self.ends(0, fleet.run("fix", *PRE)).err)
         self.assertEqual(fleet.applied("birch"), ["1-baseline", "2"])
 
+    def test_an_adopted_baseline_contains_a_postponed_migration(self):
+        fleet = self.fleet("acme")
+        files = {"V1__users": USERS, "V2__fax": DROP_FAX, "V3__phone": ADD_PHONE, "B3__all": USERS.replace("fax", "phone")}
+        for release, count in (("v1", 1), ("v2", 3), ("v3", 4)):
+            fleet.release(release)
+            for file in list(files)[:count]:
+                (fleet.checkout(release) / f"migrations/{file}.sql").write_text(files[file])
+        fleet.sql(LEAD, "CREATE SCHEMA birch")
+        fleet.configure("v3", tenants=None, target=None, regions=None)
+        self.ends(0, fleet.run("v3", "migrate", "--local", "--app", "birch", SYZYGY_DATABASE=f"{fleet.home.url}?search_path=birch"))
+        self.ends(0, fleet.run("v1", *PRE))
+        self.ends(0, fleet.run("v2", *PRE))
+        fleet.sql(LEAD, "INSERT INTO public.tenants (name) VALUES ('birch')")
+
+        refused = self.ends(65, fleet.run("v2", *POST), "2 would not run in tenant birch")
+        self.assertEqual(fleet.having("fax"), [LEAD, "acme"])
+        self.ends(0, fleet.follow("v2", advice(refused, "history mark-applied")))
+        self.ends(0, fleet.run("v2", *POST))
+        self.assertEqual(fleet.having("fax"), [])
+
 
 class Failures(RunTest):
     def test_a_failing_tenant_stops_each_stage(self):
