@@ -39,17 +39,6 @@ LIMITS = {
     ),
 }
 
-# The causes of a recorded run's other failures, by its commit, the framework's title and the change. They excuse nothing.
-DIAGNOSES = {
-    ("d42eee2a", "Rails", "move"): (
-        "The first step waited to upgrade its lock, and deadlocked a request that had read the table and then wrote it. "
-        "This was fixed after the run."
-    ),
-    ("d42eee2a", "Rails", "rename-table"): (
-        f"{LIMITS['upsert-on-view'].explanation} The schema differs only in the wider sequence above, which Rails renames."
-    ),
-}
-
 
 def limit_of(framework: str, change: str, cell: Cell) -> str:
     """The name of the limit that explains every problem of the cell, if there is one."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from . import planted
 from .changes import CHANGES, Change
-from .limits import DIAGNOSES, LIMITS
+from .limits import LIMITS
 from .projects import PROJECTS
 from .results import MODES, Result, recorded
 
@@ -41,7 +41,7 @@ def page() -> str:
         _table(["Fault", "Noticed as"], [_fault(fault, faults[planted.FRAMEWORK]["cells"][fault.name]) for fault in planted.FAULTS]),
         "## With the framework's own command",
         textwrap.fill(_CONTROL, _WIDTH),
-        _totals(control) if control else "The recorded run was stopped before its controls.",
+        _totals(control),
     ]
     text = PAGE.read_text()
     return text.partition(_BEGIN)[0] + _BEGIN + "".join(f"\n{section}\n" for section in sections) + _END + text.partition(_END)[2]
@@ -75,16 +75,15 @@ def _cells_of(change: Change, results: dict[str, Result]) -> dict[str, Result]:
 
 def _exceptions(change: Change, results: dict[str, Result]) -> list[list[str]]:
     frameworks = defaultdict(list)
-    commit = next(iter(results.values()))["commit"]
     for title, cell in _cells_of(change, results).items():
-        for explanation in _explanations(cell, DIAGNOSES.get((commit, title, change.name), "The cause is unknown.")):
+        for explanation in _explanations(cell):
             frameworks[explanation].append(title)
     return [[change.title, ", ".join(titles), explanation] for explanation, titles in frameworks.items()]
 
 
-def _explanations(cell: Result, diagnosis: str) -> list[str]:
+def _explanations(cell: Result) -> list[str]:
     if not cell["passed"] and not cell["limit"]:
-        return [f"**Failed:** {_symptoms(cell)}. {diagnosis}"]
+        return [f"**Failed:** {_symptoms(cell)}."]
     return [*(_ACCEPTED[count] for count in cell["accepted"]), *([LIMITS[cell["limit"]].explanation] if cell["limit"] else [])]
 
 
