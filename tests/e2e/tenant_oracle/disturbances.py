@@ -81,6 +81,8 @@ def frozen_applier(team: Team, job: Job) -> None:
     with team.stopped(job.plus("--lease", LEASE), _anywhere(team, job)) as frozen:
         frozen.freeze()
         team.check()
+        if "--post-deploy" in job.arguments:  # a vote does not wait for another region's applier
+            wait_until("the applier's lease expires", lambda: not _is_applying(team))
         team.run(job.elsewhere().plus("--on-blocked", "terminate"))
         assert team.having(_steps(job)[-1]) == list(team.fleet.databases), "the other region has not finished the stage"
         frozen.resume()
