@@ -78,7 +78,7 @@ class EnumReader {
       if (!actions.front().is<op::CreateEnum>()) found_.first_change = std::min(found_.first_change, i);
       found_.statements.insert(i);
     }
-    if (!is_complete()) return decline("the migration does not convert each column and then drop the old type");
+    if (!is_complete()) return decline("the migration must convert each column, then drop the old type");
     if (!is_undisturbed()) return decline("another statement uses the type or its tables before it is replaced");
     return std::move(found_);
   }
