@@ -1,8 +1,9 @@
-"""With --database, `split` and `lint` find an unqualified table through the connection's search path."""
+"""With --database, `split`, `lint` and `check` find an unqualified table through the connection's search path."""
 
 import unittest
 
 from ..support.project import ProjectTest
+from ..support.steps import git
 
 TABLES = """
 CREATE TYPE mood AS ENUM ('calm');
@@ -66,6 +67,10 @@ class SearchPath(ProjectTest):
             shop = self.shop(f"CREATE INDEX by_feeling ON {table} (feeling);")
             shop.sql("INSERT INTO other.users (id) SELECT generate_series(2, 300000); ANALYZE")
             self.ends(code, shop.run("lint", "--database", shop.env["DATABASE_URL"]))
+            (shop.root / "syzygy.toml").write_text('dir = "migrations"\n')  # with steps files, a small table is no excuse
+            git(shop, "init")
+            git(shop, "commit", "--allow-empty", "--message", "start")
+            self.ends(code, shop.run("check", "--strict", "--base", "HEAD", "--database", shop.env["DATABASE_URL"]))
 
 
 if __name__ == "__main__":
