@@ -42,6 +42,23 @@ class Squashes(RunTest):
         self.assertNotIn("the lead lacks", self.ends(0, fleet.run("fix", *PRE)).err)
         self.assertEqual(fleet.applied("birch"), ["1-baseline", "2"])
 
+    def test_a_late_post_deploy_migration_is_not_skipped_below_a_baseline(self):
+        fleet = self.fleet("acme")
+        for release, base, file, sql in (("v1", "", "V1__a", USERS), ("v2", "v1", "B1__a", USERS), ("fix", "v1", "V0.5__b", DROP_FAX)):
+            fleet.release(release, base)
+            (fleet.checkout(release) / f"migrations/{file}.sql").write_text(sql)
+        self.ends(0, fleet.run("v1", *PRE))
+        self.sign_up(fleet, "v2", "birch")
+        self.ends(0, fleet.run("fix", *PRE, "--allow-out-of-order"))
+        self.ends(65, fleet.run("fix", *POST, "--allow-out-of-order"), "0.5 would not run in tenant birch")
+        self.assertEqual(fleet.having("fax"), ALL)
+
+        merged_late = fleet.checkout("fix") / "migrations/V0.5__b.sql"
+        merged_late.rename(merged_late.with_name("V2__b.sql"))
+        for stage in (PRE, POST):
+            self.ends(0, fleet.run("fix", *stage))
+        self.assertEqual(fleet.having("fax"), [])
+
     def test_an_adopted_baseline_contains_a_postponed_migration(self):
         fleet = self.fleet("acme")
         files = {"V1__users": USERS, "V2__fax": DROP_FAX, "V3__phone": ADD_PHONE, "B3__all": USERS.replace("fax", "phone")}
