@@ -43,7 +43,7 @@ std::string gap_lines(const std::string& migration, const std::vector<dropped::G
 }
 
 std::string objects_text(const dropped::Copy& copy, std::string_view separator) {
-  const std::string objects = join_text(copy.objects(), separator);
+  std::string objects = join_text(copy.objects(), separator);
   if (!copy.is_change_log()) return objects;
   return objects.empty() ? "changed rows" : "changed rows of " + objects;
 }
