@@ -179,6 +179,7 @@ PlannedStep unplanned_step(const StepId& id, const Script& script) {
   return with_written_names(std::move(step));
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the step is changed and returned
 PlannedStep with_written_names(PlannedStep step) {
   std::tie(step.statements, step.analyses) = read_statements(Dialect::kPostgres, std::move(step.statements)).whole();
   return step;
