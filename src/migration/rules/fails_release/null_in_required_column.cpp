@@ -12,6 +12,7 @@ void check_null_in_required_column(const Action& action, const Subject& subject,
   const OrmFacts facts = facts_of(subject.orm);
   const bool fails = facts.rejects_null_in(column->type);
   if (facts.rejects_null == RejectsNull::kInPrimitives && !fails && !subject.rejects_null) return;
+  // Without the type, GCC 12 also reads these two fields as the arguments of a std::string.
   report.add(Report::Entry{.message = "requires " + part_of(action) +
                                       " only after the deployment, so new code can still read NULL there" +
                                       (fails ? ", which fails in " + std::string(facts.name) : ""),
