@@ -9,16 +9,31 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from typing import List, Optional
+from typing import Any, List, Optional, Tuple
 
 import psycopg
 
 from .processes import Process, ScratchDirectory, free_port, listens, wait_until
 from .small_disk import SmallDisk
 
+OWNER = "postgres"
+SUPERUSER = "postgres"
+
 _TEMPLATES = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..", "build", "initdb"))
 _TEMPLATES_MAX = 8  # of 40 MB each; further servers run initdb
 _servers_created = itertools.count()
+
+
+def superuser_url(url: str) -> str:
+    """The same database, as the superuser."""
+    return f"postgresql://{SUPERUSER}@{url.split('@', 1)[1]}"
+
+
+def administer(url: str, statement: str) -> List[Tuple[Any, ...]]:
+    """Runs SQL as the superuser in the database of `url`, and returns its rows. What the SQL creates belongs to the superuser."""
+    with psycopg.connect(superuser_url(url), autocommit=True) as connection:
+        cursor = connection.execute(statement.encode())
+        return cursor.fetchall() if cursor.description else []
 
 
 class Postgres:
@@ -94,9 +109,13 @@ class Postgres:
         except psycopg.OperationalError:
             return False
 
-    def connect(self, database: str) -> "psycopg.Connection[tuple[object, ...]]":
+    def connect(self, database: str, role: str = OWNER) -> "psycopg.Connection[tuple[object, ...]]":
         """A connection that commits each statement by itself."""
-        return psycopg.connect(host="127.0.0.1", port=self.port, user="postgres", dbname=database, autocommit=True)
+        return psycopg.connect(host="127.0.0.1", port=self.port, user=role, dbname=database, autocommit=True)
+
+    def administer(self, statement: str, database: str = "postgres") -> List[Tuple[Any, ...]]:
+        """Runs SQL as the superuser, and returns its rows."""
+        return administer(self.url_of(database), statement)
 
     @staticmethod
     def program(name: str) -> str:
@@ -107,9 +126,21 @@ class Postgres:
         with self.connect("postgres") as connection:  # without fsync, copying the files takes a third of the default strategy's time
             connection.execute(psycopg.sql.SQL("CREATE DATABASE {} STRATEGY FILE_COPY").format(psycopg.sql.Identifier(name)))
 
+    def drop_database(self, name: str) -> None:
+        """Ends its sessions, if it exists. The owner could not end an autovacuum worker."""
+        self.administer(f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
+
     @property
     def url(self) -> str:
-        return f"postgresql://postgres@127.0.0.1:{self.port}/postgres"
+        return self.url_of("postgres")
+
+    @property
+    def scratch_url(self) -> str:
+        """For --scratch, which requires a superuser."""
+        return self.url_of("postgres", SUPERUSER)
+
+    def url_of(self, database: str, role: str = OWNER) -> str:
+        return f"postgresql://{role}@127.0.0.1:{self.port}/{database}"
 
     def restart(self, how: int) -> None:
         """Ends it by that signal, and starts it again on its port with its data."""

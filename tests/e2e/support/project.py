@@ -11,6 +11,7 @@ from typing import Any, List, Tuple
 import psycopg
 
 from .diagnostics import unwrapped
+from .postgres import administer
 from .processes import BOUND
 from .site import CliTest, Ended, Site
 
@@ -56,6 +57,10 @@ class Project:
         with psycopg.connect(url, autocommit=True) as server:
             cursor = server.execute(statement.encode())
             return cursor.fetchall() if cursor.description else []
+
+    def administer(self, statement: str) -> List[Tuple[Any, ...]]:
+        """Like sql(), as the superuser."""
+        return administer(self.env["DATABASE_URL"].split("?")[0], statement)
 
 
 class ProjectTest(CliTest):

@@ -43,6 +43,10 @@ class SplitFilesTest(CliTest):
         with self.connect() as connection:
             connection.execute(sql)
 
+    def administer(self, sql: str) -> None:
+        """Like execute(), as the superuser."""
+        self.postgres.administer(sql, self.database)
+
     def column(self, query: str) -> List[Any]:
         with self.connect() as connection:
             return [row[0] for row in connection.execute(query)]
