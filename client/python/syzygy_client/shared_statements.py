@@ -8,7 +8,7 @@ from .sql_files import read_statements
 
 RESULT = "select pg_catalog.current_setting('syzygy.result')"
 
-_FILES = ("copies", "plan_copies", "take_copy", "description", "counts", "change_log", "change_triggers", "watch_changes")
+_FILES = ("copies", "plan_copies", "take_copy", "description", "counts", "change_log", "change_triggers", "watch_changes", "locks")
 _SQL = {name: sql for file in _FILES for name, sql in read_statements(f"shared_sql/{file}.sql").items()}
 
 

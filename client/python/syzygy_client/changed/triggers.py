@@ -38,7 +38,7 @@ class Triggers:
         self.db.raw(f"{self._limit}; {block(name, request)}")
 
     def run_when_free(self, name: str, request: object, table: Table, mode: str, patience: float) -> None:
-        self.run("interrupt autovacuum", table)
+        self.run("interrupt autovacuum", {"relations": [table["relation"]]})
         spelled = ".".join('"' + table[part].replace('"', '""') + '"' for part in ("schema", "name"))
         wait = LockWait(self.db, self._lock_timeout, patience, (), False, lambda told: self._warn(told.note) if told.note else None)
         wait.run_locking([TableLock(spelled, mode)], lambda: self.run(name, request))

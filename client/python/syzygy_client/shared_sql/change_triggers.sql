@@ -169,19 +169,6 @@ begin
   {leave block}
 end
 
---- interrupt autovacuum
--- A block for a transaction of its own, before a trigger is added or removed. The request is {"relation"}. A backfill starts an autovacuum, which
--- yields only to a session that has waited in the queue for deadlock_timeout. Waiting for this lock blocks no query.
-declare
-  {enter block}
-begin
-  perform set_config('lock_timeout', '2s', true);
-  execute format('lock table %s in share update exclusive mode', (current_setting('syzygy.request')::jsonb ->> 'relation')::oid::regclass);
-  {leave block}
-exception when others then
-  null;  -- the next transaction meets the same obstacle, and reports it
-end
-
 --- log triggers
 -- A subquery, given `log`: its rows of pg_trigger, including those of partitions. Every change of a trigger changes its `version`.
 (select g.*, pg_catalog.concat(g.xmin, g.ctid) as version from pg_catalog.pg_trigger g where g.oid = any (array(

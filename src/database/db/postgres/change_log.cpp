@@ -100,7 +100,7 @@ Sql<void> ChangeLog::prepare(const std::string& log, const ChangedTable& table, 
 }
 
 Sql<void> ChangeLog::interrupt_autovacuum(const ChangedTable& table) {
-  return queue_block(db_, "interrupt autovacuum", json::object{{"relation", table.oid}});
+  return queue_block(db_, "interrupt autovacuum", json::object{{"relations", json::array{table.oid}}});
 }
 
 Sql<void> ChangeLog::arm(const std::string& log, const ChangedTable& table) {
