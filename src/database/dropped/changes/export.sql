@@ -1,4 +1,4 @@
--- Creates the table request.destination, with a row for each net change. Only its owner can read it, and no publication sends it.
+-- Creates the table request.destination, with a row for each net change. No other role is granted access, and no publication sends it.
 declare
   request jsonb := current_setting('syzygy.request');
   destination text := request ->> 'destination';
@@ -30,7 +30,11 @@ begin
       (select jsonb_object_agg(names ->> key, value) from jsonb_each(after)) as new_values
     from {work}_nets join {work}_forms using (form) join {work}_names using (relation) left join {work}_outcomes using (id) order by id$$,
     case when is_published then 'unlogged' end, destination) using request -> 'has_original_oids' = 'true';
-  execute format('alter table %s enable row level security', destination);
+  execute format('comment on table %s is %L', destination, 'syzygy:export 1');  -- for `doctor`
+  -- Row security hides the values from pg_read_all_data, but also fails its dumps, so it follows the logs.
+  if exists (select from pg_class where relrowsecurity and oid in (select jsonb_array_elements_text(request -> 'logs')::regclass)) then
+    execute format('alter table %s enable row level security', destination);
+  end if;
   for statement in
     select distinct format('revoke all on %s from %s', destination, case grantee when 0 then 'public' else grantee::regrole::text end)
     from pg_class, aclexplode(relacl) where oid = destination::regclass and grantee <> relowner

@@ -61,24 +61,43 @@ begin
     set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_bitmapscan = off set plan_cache_mode = force_generic_plan
     as $batch$ {batch} $batch$;
 
-  -- A journal lists the entries of its log that no restore may touch again. It must survive what the log survives, and no more.
+  -- A journal lists the entries of its log that no restore may touch again. It must not survive a crash that empties the log, and
+  -- no publication may send it. An unlogged one has a row from the start, so that its loss can be noticed.
   for journal in
-    select name, relowner::regrole as owner, case when relpersistence = 'u' then 'unlogged' end as persistence
+    select name, relowner::regrole as owner, relpersistence = 'u' or exists (select from pg_publication where puballtables)
+      or exists (select from pg_publication_namespace where pnnspid = relnamespace) as is_unlogged
     from rows from (jsonb_array_elements_text(request -> 'journals'), jsonb_array_elements_text(request -> 'logs')) listed (name, log)
-      join pg_class on oid = log::regclass where to_regclass(name) is null
+      join pg_class on oid = log::regclass
   loop
-    execute format('create %s table %s (outcome text, entries bigint[]) with (autovacuum_enabled = off)', journal.persistence, journal.name);
-    execute format('alter table %s owner to %s', journal.name, journal.owner);
+    if to_regclass(journal.name) is null then
+      execute format('create table %s (outcome text, entries bigint[]) with (autovacuum_enabled = off)', journal.name);
+      execute format('alter table %s owner to %s', journal.name, journal.owner);
+    end if;
+    if journal.is_unlogged and (select relpersistence from pg_class where oid = journal.name::regclass) = 'p' then
+      execute format('alter table %1$s set unlogged; insert into %1$s values (''begun'', ''{}'')', journal.name);
+    end if;
   end loop;
 
-  -- Row security without a policy hides the values, whatever the default privileges grant. The log's owner must be able to clean up.
+  -- Row security hides the values from pg_read_all_data, but also fails its dumps, so it follows the logs. Their owner must be able to clean up.
   for statement in
-    select format('alter table %s enable row level security, set (autovacuum_enabled = off), owner to %s', made.oid::regclass, log.relowner::regrole)
+    select format('alter table %s %s set (autovacuum_enabled = off), owner to %s', made.oid::regclass,
+      (select 'enable row level security,' from pg_class where relrowsecurity and oid in (
+         select jsonb_array_elements_text(request -> 'logs')::regclass) limit 1), log.relowner::regrole)
     from pg_class log join pg_class made using (relnamespace)
     where log.oid = (request -> 'logs' ->> 0)::regclass and made.relkind = 'r' and starts_with(made.oid::regclass::text, '{work}_')
     union all select format('alter function %s owner to %s', pg_proc.oid::regprocedure, relowner::regrole)
     from pg_class log join pg_proc on pronamespace = relnamespace
     where log.oid = (request -> 'logs' ->> 0)::regclass and starts_with(pg_proc.oid::regproc::text, '{work}_')
+  loop
+    execute statement;
+  end loop;
+
+  -- Default privileges may have granted access.
+  for statement in
+    select distinct format('revoke all on %s from %s', oid::regclass, case grantee when 0 then 'public' else grantee::regrole::text end)
+    from pg_class, aclexplode(relacl)
+    where relnamespace = 'syzygy_dropped'::regnamespace and grantee <> relowner
+      and (starts_with(oid::regclass::text, '{work}_') or request -> 'journals' ? oid::regclass::text)
   loop
     execute statement;
   end loop;
