@@ -155,7 +155,7 @@ Exit run_tenant_backfills(const Context& lead, const workflow::TenantList& list,
 
 Exit run_with_tenants(const Context& lead, const BackfillArgs& args, workflow::ActivityReporter& activity) {
   const auto list = SYZYGY_TRY(from_plan(list_tenants(lead)));
-  if (lead.config.tenant.empty()) {
+  if (lead.config.tenant.empty() && !list.is_rehearsal_copy) {
     std::vector<std::string> names;
     for (const workflow::Tenant& tenant : list.tenants) names.push_back(tenant.name);
     activity.listed_tenants(std::move(names));

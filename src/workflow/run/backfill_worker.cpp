@@ -88,7 +88,7 @@ class WorkerLoop {
     const auto on_progress = [&](const applier::Progress& progress) {
       report_progress(context_.reporter, work_.id.value, progress);
       if (progress.backfill == nullptr) return;
-      activity_.backfill(to_activity(*progress.backfill), reported_tenant(config_));
+      if (!target_.is_rehearsal_copy()) activity_.backfill(to_activity(*progress.backfill), reported_tenant(config_));
       if (progress.backfill->done > free->done) unreachable_.reset();
     };
     RowCountReporter row_counts(context_, target_);
@@ -167,7 +167,7 @@ Result<Backfills> read_backfills(const Config& config, applier::Target& target, 
   auto backfills = SYZYGY_TRY(target.backfills());
   std::vector<activity::Backfill> all;
   for (const auto& backfill : backfills) all.push_back(to_activity(backfill));
-  activity.all_backfills(std::move(all), reported_tenant(config));
+  if (!target.is_rehearsal_copy()) activity.all_backfills(std::move(all), reported_tenant(config));
   if (step.empty()) return backfills;
   std::erase_if(backfills, [&](const auto& one) { return !same_id(one.step.id, StepId{step}); });
   if (!backfills.empty()) return backfills;

@@ -1,4 +1,6 @@
 // backfill_worker.h - `syzygy backfill`: reads the background backfills, and works on them. It needs only the database.
+//
+// Nothing is reported of a rehearsal copy, because the daemon would take its backfills for those of the original.
 #pragma once
 
 #include <string>

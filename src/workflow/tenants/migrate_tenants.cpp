@@ -33,7 +33,7 @@ Attempt<TenantList> list_for_migrate(const Context& context, const MigrateOption
                                      Lead& lead) {
   const Config& config = context.config;
   SYZYGY_TRY(check_sign_up_flags(config));
-  SYZYGY_TRY(refuse_rehearsal_copy(migrations.target()));  // its query names the real shards
+  SYZYGY_TRY(refuse_rehearsal_copy(migrations.target()));
   if (config.local) SYZYGY_TRY(from_plan(migrations.target().refuse_coordinated()));
   TenantList list = SYZYGY_TRY(from_plan(list_tenants(context)));
   if (!config.tenant.empty() && list.tenants.empty()) {

@@ -67,6 +67,7 @@ class TenantLister {
     SYZYGY_TRY(assign_names());
     SYZYGY_TRY(check_lead_flags());
     TenantList list{lead_schema_, {}};
+    list.is_rehearsal_copy = found_.is_rehearsal_copy;
     list.has_other_schemas = std::ranges::any_of(
         tenants_, [&](const Tenant& tenant) { return !tenant.unusable && tenant.schema != lead_schema_; });
     if (!lead_.config.tenant.empty()) SYZYGY_TRY(keep_only(lead_.config.tenant));
@@ -187,10 +188,10 @@ class TenantLister {
   }
 
   [[nodiscard]] Result<Shard> read_shard(const std::string& database) const {
-    if (lead_.config.rehearse) {  // the copy's query names the real shards
+    if (found_.is_rehearsal_copy || lead_.config.rehearse) {  // the copy's query names the real shards
       return invalid_tenants(
-          "this tenant is in another database, which is not part of the copy. Rehearse a tenant of the lead's "
-          "database");
+          "this tenant is in another database, which is not part of the rehearsal copy, so it was not contacted. Use "
+          "--tenant to select a tenant of the copy's own database");
     }
     auto shard = SYZYGY_TRY(shard_address(database));
     auto schemas = read_shard_schemas(lead_, shard.url, shard.password_command);

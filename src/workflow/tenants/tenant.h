@@ -31,6 +31,7 @@ struct TenantList {
   std::vector<Tenant> tenants;  // in the query's order, each once, without the lead
   // Of the whole result, also with Config::tenant.
   bool has_other_schemas = false;  // a tenant's schema is not called like the lead's
+  bool is_rehearsal_copy = false;  // the lead's database is one, so every tenant in another database is unusable
 };
 
 // Runs the query of the lead's Config, and opens one connection to each database. With Config::tenant, the list has

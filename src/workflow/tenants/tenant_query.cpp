@@ -118,6 +118,7 @@ Result<TenantRows> run_tenant_query(const Context& lead) {
   const auto database = SYZYGY_TRY(db::postgres_driver(config.database, options));
   TenantRows result;
   result.database = SYZYGY_TRY(read_database_schemas(*database));
+  result.is_rehearsal_copy = database->is_rehearsal_copy();
   if (config.application != Config{}.application)
     result.is_leads_application = SYZYGY_TRY(is_marked_as_lead(*database, config.application));
   const auto named = read_lead_and_rows(*database, config.tenants, result);

@@ -23,6 +23,7 @@ struct TenantRows {
   std::vector<std::string> search_path;  // its existing schemas; the first is the lead
   db::Rows rows;                         // schema and database, either of which may be empty
   bool is_leads_application = true;      // false: --app might be meant to select a tenant
+  bool is_rehearsal_copy = false;        // its rows then name the shards of the original
 };
 
 // Runs Config::tenants as a single read-only statement. Errors: DATABASE_...; TENANTS_INVALID.

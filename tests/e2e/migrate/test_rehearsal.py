@@ -112,6 +112,16 @@ class Rehearsal(ProjectTest):
         steps = self.steps()
         self.assertEqual(([step["id"] for step in steps], reported(steps)), (["0002", "0003"], {"users": (0, 100, 0)}))
 
+    def test_a_worker_on_the_copy_reports_to_no_daemon(self):
+        self.write(m0002_m="-- syzygy:stage pre_deploy\n-- syzygy:backfill background\nUPDATE users SET n = length(name);")
+        self.app.sql("DROP SCHEMA syzygy_rehearsal")
+        self.ends(0, self.app.site.alone())
+        self.app.sql(MARK)
+        self.assertIn("has no worker. 0% done", self.app.site.status())
+        for command in ("run", "status"):
+            self.ends(0, self.app.run("backfill", command, "--target", self.app.site.target), "complete")
+        self.assertIn("has no worker. 0% done", self.app.site.status())
+
     def test_no_error_or_notice_shows_a_row(self):
         self.write(m0002_m=POST + "DO $$ BEGIN RAISE WARNING '%', (SELECT min(name) FROM users); END $$;")
         for text, said in (

@@ -111,6 +111,16 @@ class CommandsTest(FleetTest):
         self.ends(0, fleet.run("v2", *purge, "--tenant", "birch"))
         self.ends(0, fleet.run("v2", *purge), "2 tenants (acme, far): removed")
 
+    def test_a_rehearsal_copy_reaches_no_shard(self) -> None:
+        fleet = self.deployed(m0002_fax=DROP_FAX)
+        self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
+        fleet.sql(LEAD, "CREATE SCHEMA syzygy_rehearsal")
+        for command in ("dropped restore users.fax", "dropped purge users.fax", "backfill run", "list"):
+            self.ends(65, fleet.run("v2", *command.split()), "tenant far: ", "not part of the rehearsal copy")
+        self.assertEqual(fleet.having("fax"), ["acme", "birch"])
+        fleet.sql(LEAD, "DROP SCHEMA syzygy_rehearsal")
+        self.ends(0, fleet.run("v2", "dropped"), "tenant far: users.fax, by migration 0002: kept")
+
     def test_a_repeated_restore_keeps_the_writes_of_finished_tenants(self) -> None:
         fleet = self.deployed(m0002_fax=DROP_FAX)
         self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
