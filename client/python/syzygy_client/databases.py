@@ -6,14 +6,17 @@ outside.
 
 import hashlib
 import os
+import threading
 from contextlib import contextmanager, suppress
-from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Sequence
 
+from django.conf import settings as project_settings
 from django.db import transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.utils import DatabaseError, InterfaceError, OperationalError
 
 from .compare import Identity
+from .settings import ROUNDS, keeps_session
 
 SCHEMA = "syzygy"
 CHECK_CLIENT_MS = 2000  # how soon the server notices that this process has died (PostgreSQL 14 and newer)
@@ -24,10 +27,29 @@ BREAK_GLASS_RUN = "a break-glass run"  # as the role of a blocker
 MADE_STATES = ("42P06", "42P07", "42701", "42710", "23505")
 LOST_STATES = ("57P01", "57P02", "57P03", "25P03")
 SERIALIZATION_FAILURE = "40001"
+TRANSACTION_TIMEOUT = "25P04"
 
-LEASE_SECONDS = 15.0  # the daemon's default, for a run without a round
+LEASE_SECONDS = 15.0  # the daemon's default, for a run without a round; an applier that is silent for this long is frozen
+IDLE_SECONDS_MIN = 2.0
 IDLE_TIMEOUT = "idle_in_transaction_session_timeout"
 IDLE, BUSY, OPEN, ABORTED = range(4)  # of a transaction, as libpq numbers them
+
+# The parameters are the key of the election, the application, and the key of the step lock. A process that only polls holds that lock for a
+# moment too, so the session that has been silent for longest comes first.
+_BLOCKER = """
+with locks as (
+  select *, case when locktype = 'advisory' and objsubid = 1
+    and database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database())
+    then classid::bigint << 32 | objid::bigint end as key
+  from pg_catalog.pg_locks where granted and pid <> pg_catalog.pg_backend_pid())
+select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), l.locktype = 'advisory' and l.mode = 'ExclusiveLock',
+  exists (select from locks where pid = l.pid and key = %s::bigint) as is_elected,
+  case when a.state ~ '^idle' then extract(epoch from pg_catalog.clock_timestamp() - a.state_change) when a.state = 'active' then 0 end as silent
+from locks l left join pg_catalog.pg_stat_activity a on a.pid = l.pid
+where (l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and l.transactionid = (select xmax from {schema}fence where application = %s))
+  or l.key = %s::bigint
+order by is_elected desc, silent desc nulls last, l.pid limit 1
+"""
 
 
 def state_of(error: Optional[BaseException]) -> str:
@@ -66,8 +88,27 @@ def tightened(setting: str, milliseconds: int, local: bool = True) -> str:
     return f"pg_catalog.set_config('{setting}', least(nullif({_milliseconds(setting)}, 0), {milliseconds})::text, {str(local).lower()})"
 
 
+def lifted(timeouts: Sequence[str], local: bool = True) -> str:
+    """A statement that turns these timeouts off, as far as the server has them."""
+    return (
+        f"select pg_catalog.set_config(name, '0', {str(local).lower()}) from pg_catalog.unnest('{{{','.join(timeouts)}}}'::text[]) name "
+        "where pg_catalog.current_setting(name, true) is not null"
+    )
+
+
 def _milliseconds(setting: str) -> str:
     return f"(extract(epoch from pg_catalog.current_setting('{setting}')::interval) * 1000)::bigint"
+
+
+class Blocker(NamedTuple):
+    """The holder of the fence row or of the step lock."""
+
+    session: str  # a description
+    pid: int = 0  # 0: it cannot be terminated, or must not be
+    role: str = ""
+    is_working: bool = False  # neither this nor `is_frozen` holds for a session that this role cannot see
+    is_frozen: bool = False
+    is_elected: bool = False  # it applies a round
 
 
 class Database:
@@ -82,6 +123,8 @@ class Database:
         self.application = application
         self.schema = SCHEMA
         self.lease = LEASE_SECONDS  # how long a frozen process may keep its locks
+        self.awaits_standby = False  # a commit waits for a synchronous standby; see read_settings()
+        self.quiet: Any = vars(connection).setdefault("syzygy_quiet", threading.RLock())  # no heartbeat is sent while it is held
         self._session: object = None  # the driver's connection that ran our last statement
         self._loss: Optional[BaseException] = None  # the last error that ended a session; cleaning up after it opens another
 
@@ -129,7 +172,7 @@ class Database:
         """Makes the commit of the current transaction wait until it is durable."""
 
     def read_settings(self) -> None:
-        """Before a step, and outside its transaction: notes the session's own timeouts."""
+        """Before a step, and outside its transaction: notes the session's own timeouts, and whether it has a standby."""
 
     def limit_idle_session(self) -> None:
         """Extends the limit on idle transactions to all of them, until the step lock is released."""
@@ -198,6 +241,9 @@ class Database:
     def give_reason(self, reason: str) -> None:
         """Gives the DDL guard a reason instead of a token, until the step lock is released."""
 
+    def show_election(self, lasting: bool = False) -> None:
+        """Shows a successor that this session applies a round: for this transaction, or with `lasting` until the step lock is released."""
+
     def why_no_step_lock(self) -> str:
         """Why a session lock is unreliable on this connection, or "" if it is reliable."""
         return ""
@@ -212,12 +258,13 @@ class Database:
         """Whether the step lock is available. Inside a transaction, it stays available until the transaction ends."""
         raise NotImplementedError
 
-    def blocker(self) -> Tuple[int, str, str]:
-        """The holder of the fence row or step lock: a pid to terminate (or 0), its role if known, and a description of its session."""
-        return 0, "", "another process"
+    def blocker(self) -> Optional[Blocker]:
+        """None if no other session holds the fence row or the step lock."""
+        return Blocker("another process")
 
-    def terminate(self, pid: int) -> None:
-        """Ends that session, if this role may."""
+    def terminate(self, pid: int) -> bool:
+        """Ends that session, if this role may. Returns whether it has."""
+        return False
 
     def session(self) -> int:
         return 0
@@ -230,6 +277,8 @@ class Postgres(Database):
         super().__init__(connection, application)
         self._step_key = _lock_key(f"syzygy step lock\n{SCHEMA}\n{application}")
         self._prepare_key = _lock_key(f"syzygy prepare\n{SCHEMA}")
+        self._election_key = _lock_key(f"syzygy election\n{SCHEMA}\n{application}")
+        self._shows_election = False  # until the step lock is released
         self._looks_for_clients: Optional[bool] = None
         self._own_idle_timeout = 0  # the session's, in milliseconds, before the current step lowered it
 
@@ -259,7 +308,8 @@ class Postgres(Database):
         return self.transaction_state() == IDLE and bool(self.connection.autocommit)
 
     def transaction_state(self) -> int:
-        return ABORTED if self.is_closed() else int(self.connection.connection.info.transaction_status)
+        with self.quiet:  # during a heartbeat, the state would be BUSY
+            return ABORTED if self.is_closed() else int(self.connection.connection.info.transaction_status)
 
     def in_transaction(self) -> bool:
         """Will the next statement run in a transaction block?"""
@@ -280,17 +330,29 @@ class Postgres(Database):
         return tightened(IDLE_TIMEOUT, round(self.lease * 1000), local)
 
     def read_settings(self) -> None:
-        self._own_idle_timeout = int(self.execute(f"select {_milliseconds(IDLE_TIMEOUT)}")[0][0])
+        has_standby = "pg_catalog.current_setting('synchronous_standby_names') <> ''"
+        ((idle_timeout, awaits_standby),) = self.execute(
+            f"select {_milliseconds(IDLE_TIMEOUT)}, {has_standby} and pg_catalog.current_setting('synchronous_commit') not in ('off', 'local')"
+        )
+        self._own_idle_timeout = int(idle_timeout)
+        self.awaits_standby = bool(awaits_standby) and self.is_between_transactions()  # a caller's transaction commits as the caller wants
+
+    @property
+    def beats_in_transaction(self) -> bool:
+        """False if the role's own timeout is in force, which must not be defeated."""
+        return not 0 < self._own_idle_timeout <= self.lease * 1000
 
     def heartbeat(self) -> Optional[Callable[[], None]]:
         raw = self.connection.connection
-        if 0 < self._own_idle_timeout <= self.lease * 1000:
-            return None  # the role's own timeout is in force, and must not be defeated
+
+        def is_due() -> bool:
+            state = raw.info.transaction_status
+            return bool(raw.autocommit) if state == IDLE else self.beats_in_transaction and state in (OPEN, ABORTED)
 
         def beat() -> None:
             # Any message restarts the server's timer, also one that fails in an aborted transaction.
             with suppress(self.connection.Database.Error):
-                if not raw.closed and raw.info.transaction_status in (OPEN, ABORTED):
+                if not raw.closed and is_due():
                     with raw.cursor() as cursor:
                         cursor.execute("show lock_timeout")
 
@@ -409,13 +471,20 @@ class Postgres(Database):
     def give_reason(self, reason: str) -> None:
         self.execute("select pg_catalog.set_config('syzygy.reason', %s, false)", [reason])
 
+    def show_election(self, lasting: bool = False) -> None:
+        if not (lasting and self._shows_election):
+            self.execute(f"select pg_catalog.pg_advisory_{'' if lasting else 'xact_'}lock_shared(%s::bigint)", [self._election_key])
+        self._shows_election |= lasting
+
     def why_no_step_lock(self) -> str:
+        return "the connection goes through a pooler, which cannot hold a session lock" if self.is_pooled() else ""
+
+    def is_pooled(self) -> bool:
+        """Whether the next transaction may run in another session. A proxy announces a PID of its own, even if it keeps the session."""
         self.connection.ensure_connection()
-        raw = self.connection.connection
-        ours = raw.info.backend_pid  # reported at connection time; a pooler reports a PID of its own
-        if ours == self.session():
-            return ""
-        return "the connection goes through a pooler, which cannot hold a session lock"
+        if self.connection.connection.info.backend_pid == self.value("select pg_catalog.pg_backend_pid()"):
+            return False
+        return not keeps_session(getattr(project_settings, ROUNDS, None) or {}, os.environ)
 
     def session(self) -> int:
         return int(self.execute("select pg_catalog.pg_backend_pid()")[0][0])
@@ -431,39 +500,33 @@ class Postgres(Database):
 
     def release_step_lock(self) -> None:
         resets = "".join(f"reset syzygy.{name}; " for name in ("application", "token", "incarnation", "reason"))
-        self.execute(f"{resets}set {IDLE_TIMEOUT} = {self._own_idle_timeout}")
+        hides = f"; select pg_catalog.pg_advisory_unlock_shared({self._election_key})" if self._shows_election else ""
+        self._shows_election = False
+        self.execute(f"{resets}set {IDLE_TIMEOUT} = {self._own_idle_timeout}{hides}")
         self.execute("select pg_catalog.pg_advisory_unlock_shared(%s::bigint)", [self._step_key])
 
     def step_lock_free(self, exclusive: bool) -> bool:
         call = "pg_try_advisory_xact_lock" if exclusive else "pg_try_advisory_xact_lock_shared"
         return bool(self.execute(f"select pg_catalog.{call}(%s::bigint)", [self._step_key])[0][0])
 
-    def blocker(self) -> Tuple[int, str, str]:
-        fence = f"{self.names()['schema']}fence"
-        rows = self.execute(
-            "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
-            "l.locktype = 'advisory' and l.mode = 'ExclusiveLock' from pg_catalog.pg_locks l "
-            "left join pg_catalog.pg_stat_activity a on a.pid = l.pid where l.granted and l.pid <> pg_catalog.pg_backend_pid() and ("
-            "(l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and l.transactionid = "
-            f"(select xmax from {fence} where application = %s)) or (l.locktype = 'advisory' and l.objsubid = 1 "
-            "and l.database = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()) "
-            "and l.classid::bigint = %s::bigint >> 32 and l.objid::bigint = %s::bigint & 4294967295)) order by l.pid limit 1",
-            [self.application, self._step_key, self._step_key],
-        )
+    def blocker(self) -> Optional[Blocker]:
+        self.execute("select pg_catalog.pg_stat_clear_snapshot()")  # in a transaction, an old reading would make the session look frozen
+        rows = self.execute(_BLOCKER.format(schema=self.names()["schema"]), [self._election_key, self.application, self._step_key])
         if not rows:
-            return 0, "", ""
-        pid, name, state, break_glass = rows[0]
-        about = ", ".join(part for part in (name or "no application_name", state) if part)
-        if break_glass:  # an operator started it deliberately, so only an operator may end it
-            return 0, BREAK_GLASS_RUN, f"session {pid} ({about})"
-        return int(pid), "the old applier", f"session {pid} ({about})"
+            return None
+        pid, name, state, is_break_glass, is_elected, silent = rows[0]
+        session = f"session {pid} ({', '.join(part for part in (name or 'no application_name', state) if part)})"
+        if is_break_glass:  # an operator started it deliberately, so only an operator may end it
+            return Blocker(session, role=BREAK_GLASS_RUN, is_working=True)
+        is_frozen = silent is not None and silent >= LEASE_SECONDS
+        return Blocker(session, int(pid), "another applier", silent is not None and not is_frozen, is_frozen, is_elected)
 
-    def terminate(self, pid: int) -> None:
+    def terminate(self, pid: int) -> bool:
         try:
             with transaction.atomic(using=self.connection.alias):
-                self.execute("select pg_catalog.pg_terminate_backend(%s)", [pid])
+                return bool(self.execute("select pg_catalog.pg_terminate_backend(%s)", [pid])[0][0])
         except DatabaseError:
-            pass  # the session belongs to another role, so the caller waits for it
+            return False  # the session belongs to another role, so the caller waits for it
 
     def _can_look_for_clients(self) -> bool:
         """Whether the server supports client_connection_check_interval, which depends on its operating system."""

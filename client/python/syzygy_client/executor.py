@@ -24,19 +24,21 @@ from .activity import TablesMissed
 from .coded import coded
 from .compare import Claim
 from .daemon import Message
-from .databases import Postgres, state_of
+from .databases import IDLE_SECONDS_MIN, SERIALIZATION_FAILURE, TRANSACTION_TIMEOUT, Database, Postgres, state_of
 from .dropped.problems import NotKept
 from .dropped.step import CopyAgain
 from .fence import Busy, Changed, Name, Prerequisite, Target, Unfinished, words_of
-from .forecast import expected_locks, is_repeatable, uses_transaction
+from .forecast import expected_locks, is_repeatable, only_changes_indexes, uses_transaction
 from .functions import place_in_migration
 from .lock_wait import LockNotGranted, LockWait, StartOver
 from .manifest import MigrationFile
 from .plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, UP, Plan, Step, content_of
 from .progress import RECONNECTING, Progress, listening
+from .rows.form import loops_in
 from .settings import RoundSettings
 from .step_guard import StepGuard
 from .tenants.errors import TenantsFailed
+from .waiting import POLL_SECONDS, Wait
 
 if TYPE_CHECKING:
     from .dropped.keeper import Keeper
@@ -49,7 +51,7 @@ except ImportError:  # without django-syzygy, no migration has one of its stages
     must_post_deploy_migration = None
 
 LOSSES_MAX = 5  # lost connections per migration; limited because the migration itself may cause them
-POLL_SECONDS = 0.25
+CONFLICTS_MAX = 10  # serialization failures per migration
 SETTLE_SECONDS = 600.0  # how long to wait for an unreachable database
 WAITING = Progress("waiting for another process to finish migrating", coded_note=coded("MIGRATION_AWAITED"))
 
@@ -154,6 +156,11 @@ def _source(migration: Migration) -> bytes:
     except OSError:
         text = path.encode()
     return text[16:] if path.endswith(".pyc") else text  # skips the header, which contains a timestamp
+
+
+def is_restartable(migration: Migration, backward: bool, db: Database) -> bool:
+    """Whether a migration without a transaction may run again from its start. Only the step lock shows that the earlier run has ended."""
+    return only_changes_indexes(migration, backward) and not db.why_no_step_lock()
 
 
 class Lost(Exception):
@@ -298,17 +305,21 @@ class Run:
         observation: "Observation",
     ) -> ProjectState:
         index, step = self._steps[str(migration)]
-        atomic = fake or uses_transaction(self._target.database.connection, step.atomic)
+        db, backward = self._target.database, step.direction == DOWN
+        atomic = fake or uses_transaction(db.connection, step.atomic)
         repeatable = fake or (atomic and is_repeatable(migration))
-        locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
         resumable = not atomic and getattr(migration, "resumable", False)  # online steps, or ForEachRow
+        restartable = not atomic and is_restartable(migration, backward, db)
+        locks = None if fake else self._lock_wait(index, step, migration, state, atomic, repeatable)
+        if locks and not db.connection.in_atomic_block and (repeatable or (resumable and not loops_in(migration.operations))):
+            locks.idle_limit = IDLE_SECONDS_MIN  # none of the project's code runs, so a lost session costs only another attempt
         before = without_apps(state)  # applying a migration changes the state, even if it fails
         is_early = self._guards_old_code and step.stage == PRE_DEPLOY
-        copies = self._keeper.copies_of(executor, migration, step.direction == DOWN, state, is_early, lambda: self._ask_gate(index))
-        losses, began = 0, time.monotonic()
+        copies = self._keeper.copies_of(executor, migration, backward, state, is_early, lambda: self._ask_gate(index))
+        losses, conflicts, began, wait = 0, 0, time.monotonic(), self._target.wait(f"the process that runs {step.id}")
         while True:
             self._ask_gate(index)
-            guard = StepGuard(self._target, step, self._claim, self._prerequisite, self._who, locks, self._warn, resumable)
+            guard = StepGuard(self._target, step, self._claim, self._prerequisite, self._who, locks, self._warn, resumable, restartable)
             try:
                 observation.before_attempt()
                 if locks is not None:
@@ -321,7 +332,7 @@ class Run:
                             state = apply(state)
                 break
             except (Busy, Unfinished) as error:
-                self._wait(index, step, error, guard)
+                self._wait(index, step, error, guard, wait)
             except (StartOver, CopyAgain, TablesMissed):
                 pass
             except LockNotGranted:
@@ -329,20 +340,28 @@ class Run:
             except (DatabaseError, InterfaceError) as error:
                 if self._target.is_lost(error):
                     losses += 1
+                    if locks is not None:
+                        locks.idle_limit = 0  # this process may only be slow
                     self._tell(index, step.id, Progress(kind=RECONNECTING))
-                    committed = self._recover(step, guard, error, repeatable or resumable, losses)
+                    committed = self._recover(step, guard, error, repeatable or resumable or restartable, losses)
                     self._tell(index, step.id, Progress())
                     if committed:
                         state = skip(without_apps(before))
                         break
-                elif self._target.database.is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
+                elif db.is_lock_timeout(error) and (not guard.started or (repeatable and not guard.marked)):
                     self._timed_out(locks, error, began)
+                elif state_of(error) == SERIALIZATION_FAILURE and repeatable and not guard.marked and conflicts < CONFLICTS_MAX:
+                    conflicts += 1
+                    self._warn(f"{step.id} conflicted with a concurrent transaction, and was rolled back; running it again")
+                    time.sleep(POLL_SECONDS)
                 else:
                     raise
             if guard.started:
                 state = without_apps(before)
         assert guard.recorded is not None
         self._prerequisite, self.done = guard.recorded, index + 1
+        if atomic and db.awaits_standby:  # it has committed without that wait, during which its tables would have stayed locked
+            self._target.finish(None, self._prerequisite, SETTLE_SECONDS)
         if copies is not None:
             copies.finish(guard.after)
         return state
@@ -371,11 +390,15 @@ class Run:
         expected = expected_locks(migration, step.direction == DOWN, state, db.connection) if atomic else []
         return LockWait(db, settings.lock_timeout, settings.lock_patience, expected, repeatable, tell)
 
-    def _wait(self, index: int, step: Step, why: Exception, guard: StepGuard) -> None:
-        if guard.started or (isinstance(why, Unfinished) and self._target.abandoned(step)):
+    def _wait(self, index: int, step: Step, why: Exception, guard: StepGuard, wait: Wait) -> None:
+        if guard.started:
             raise why
+        if isinstance(why, Unfinished) and self._target.abandoned(step):
+            if not guard.restartable:
+                raise why
+            self._target.forget_mark(step)
         self._tell(index, step.id, WAITING)
-        time.sleep(POLL_SECONDS)
+        wait.pause()
 
     def _timed_out(self, locks: Optional[LockWait], error: Exception, began: float) -> None:
         if locks is not None:
@@ -387,8 +410,14 @@ class Run:
 
     def _recover(self, step: Step, guard: StepGuard, error: Exception, repeatable: bool, losses: int) -> bool:
         """After a lost connection. True: the migration was committed. False: it was rolled back, and may run again."""
-        if guard.marked and not guard.resumable:
+        if guard.marked and not (guard.resumable or guard.restartable):
             raise Lost(f"{step.id} runs outside a transaction, and its connection was lost: it may be partly applied") from error
+        if state_of(error) == TRANSACTION_TIMEOUT:  # every attempt would end in the same way
+            error.args = (
+                f"{error}\nhint: To let {step.id} run for longer, make this its first operation: "
+                'migrations.RunSQL("SET LOCAL transaction_timeout = 0", migrations.RunSQL.noop)',
+            )
+            raise error
         if losses > LOSSES_MAX:
             raise error
         self._warn(f"the connection to the database was lost during {step.id}; checking whether it was committed")

@@ -5,7 +5,6 @@ lock, and leaves a mark until it is done. The tables, locks and rules are those 
 with short transactions, and keeps none open.
 """
 
-import random
 import time
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -18,18 +17,27 @@ from django.db.utils import DatabaseError, InterfaceError
 from .coded import coded
 from .compare import Begun, Claim, Snapshot
 from .daemon import Message, printable
-from .databases import BREAK_GLASS_RUN, SERIALIZATION_FAILURE, Database, Postgres, Sqlite, is_made_already, state_of
+from .databases import (
+    BREAK_GLASS_RUN,
+    IDLE_SECONDS_MIN,
+    SERIALIZATION_FAILURE,
+    Blocker,
+    Database,
+    Postgres,
+    Sqlite,
+    is_made_already,
+    state_of,
+)
 from .errors import RoundEnded, SyzygyError
+from .interrupts import unmasked
 from .ledger import LAYOUT, Ledger, new_id
 from .mysql import MySql
 from .plan import UP, Step
 from .progress import LOCK_WAIT, Progress
 from .rules import EXIT_DATABASE, EXIT_DISAGREE
+from .waiting import POLL_SECONDS, Patience, Wait
 
-POLL_SECONDS = 0.25
 PREPARE_SECONDS = 30.0
-IDLE_SECONDS_MIN = 2.0
-
 LOSSES_MAX = 5  # lost connections during a claim, before another process is elected
 STANDING_MAX = 256  # the applied migrations that are reported to the daemon
 
@@ -83,6 +91,10 @@ class NameDiffers(RoundEnded):
     """The database belongs to a target with another name."""
 
 
+class FenceDenied(RoundEnded):
+    """The role lacks a privilege that Syzygy's tables need."""
+
+
 def database_of(connection: BaseDatabaseWrapper, application: str) -> Optional[Database]:
     """None for another kind of database, and for one in memory, which is private to this process."""
     if connection.vendor == "postgresql":
@@ -97,21 +109,28 @@ def database_of(connection: BaseDatabaseWrapper, application: str) -> Optional[D
 class Target:
     """One database, behind one of Django's connections. `names` says what Django records for a step (several, if it is squashed)."""
 
-    def __init__(self, database: Database, target: str, names: Names, say: Callable[[Progress], None]) -> None:
+    def __init__(self, database: Database, target: str, names: Names, say: Callable[[Progress], None], patience: Patience) -> None:
         self._db = database
         self._ledger = Ledger(database)
         self._target = target
         self._names = names
         self._say = say
+        self._patience = patience
         self._told = ""
 
     @classmethod
     def of(
-        cls, connection: BaseDatabaseWrapper, application: str, target: str, names: Names, say: Callable[[Progress], None]
+        cls,
+        connection: BaseDatabaseWrapper,
+        application: str,
+        target: str,
+        names: Names,
+        say: Callable[[Progress], None],
+        patience: Patience,
     ) -> "Optional[Target]":
         """None if the database does not support the fence."""
         database = database_of(connection, application)
-        return None if database is None else cls(database, target, names, say)
+        return None if database is None else cls(database, target, names, say, patience)
 
     def describe(self) -> str:
         return self._db.describe()
@@ -121,7 +140,7 @@ class Target:
         return self._db.why_no_step_lock()
 
     def prepare(self) -> None:
-        """Creates or upgrades Syzygy's tables. Several processes may do so concurrently."""
+        """Creates or upgrades Syzygy's tables. Several processes may do so concurrently. Raises :class:`FenceDenied`."""
         until = time.monotonic() + PREPARE_SECONDS
         here = self._db.identity()
         while True:
@@ -137,9 +156,10 @@ class Target:
             except DatabaseError as error:
                 # An object that another process has just made, or a lock that it holds: retry.
                 if time.monotonic() > until or not (self._db.is_lock_timeout(error) or is_made_already(error)):
-                    raise RoundEnded(
+                    grant = self._db.grant(error)
+                    raise (FenceDenied if grant else RoundEnded)(
                         f"{self.describe()}: could not create or upgrade Syzygy's tables: {words_of(error)}"
-                        + (self._db.grant(error) or ". Fix the error, then rerun this command"),
+                        + (grant or ". Fix the error, then rerun this command"),
                         EXIT_DATABASE,
                     ) from error
             if time.monotonic() > until:
@@ -201,10 +221,10 @@ class Target:
 
     # ---- claims
 
-    def claim(self, claim: Claim, terminate: bool) -> Union[Claimed, Refused]:
-        """Takes the fence. Waits, without holding a lock, for any process with a lower token."""
+    def claim(self, claim: Claim) -> Union[Claimed, Refused]:
+        """Takes the fence. Waits, without holding a lock, for any process with a lower token. Raises :class:`~.waiting.WaitExpired`."""
         previous: Optional[Claim] = None
-        losses = 0
+        losses, wait = 0, Wait("the previous applier", self._patience, lambda: self._look_at_blocker(claim))
         while True:
             blocked = True
             try:
@@ -225,8 +245,7 @@ class Target:
                 # Another process may have claimed with a higher token during the wait for the step lock.
                 ours = (snapshot.claim.token, snapshot.claim.incarnation) == (claim.token, claim.incarnation)
                 return Claimed(snapshot, previous or Claim()) if ours else Refused(snapshot.claim.token)
-            self._tell_blocked(terminate)
-            time.sleep(POLL_SECONDS * random.uniform(0.5, 1.5))
+            wait.pause()
 
     def _take(self, claim: Claim) -> "Union[Claim, Refused, None]":
         """Returns the previous claim, or None if a break-glass run blocks this one."""
@@ -246,16 +265,31 @@ class Target:
                 self._ledger.write_target(self._target)
             return fence.claim
 
-    def _tell_blocked(self, terminate: bool) -> None:
-        pid, who, session = self._db.blocker()
-        if not session:
-            return  # only another claimant's poll, which is not worth reporting
-        text = f"blocked by {who}: {session}" if who else f"blocked by {session}"
+    def wait(self, obstacle: str = "the migration that another process runs", patience: Optional[Patience] = None) -> Wait:
+        """For a loop that needs the fence row or the step lock."""
+        return Wait(obstacle, patience or self._patience, self._look_at_blocker)
+
+    def _look_at_blocker(self, claim: Optional[Claim] = None) -> Optional[Blocker]:
+        """Reports the session that is in the way. Returns None if there is none, or if it was lost and has been terminated."""
+        blocker = self._db.blocker()
+        if blocker is None:
+            return None  # only another process's poll, which is not worth reporting
+        text = f"blocked by {blocker.role}: {blocker.session}" if blocker.role else f"blocked by {blocker.session}"
         if text != self._told:
             self._told = text
-            self._say(Progress(text, LOCK_WAIT, pid, session, coded_note=_coded_blocker(who, session)))
-        if terminate and pid:
-            self._db.terminate(pid)
+            self._say(Progress(text, LOCK_WAIT, blocker.pid, blocker.session, coded_note=_coded_blocker(blocker)))
+        if self._patience.terminates and blocker.pid and self._is_lost_applier(blocker, claim) and self._db.terminate(blocker.pid):
+            return None
+        return blocker
+
+    def _is_lost_applier(self, blocker: Blocker, claim: Optional[Claim]) -> bool:
+        """The daemon has given up the applier of an earlier election, even if its statement still runs. Any other must be frozen."""
+        if blocker.is_frozen:
+            return True
+        if claim is None or not blocker.is_elected:
+            return False
+        fence = self._ledger.fence()
+        return fence is not None and fence.claim.token <= claim.token
 
     def _look_again(self, error: DatabaseError) -> int:
         """Returns 1 for a lost connection, which the next statement reopens, and 0 for a lock timeout. Raises any other error."""
@@ -326,14 +360,11 @@ class Target:
         self._ledger.correct_history(step, who)  # now, while no table is locked
         return held
 
-    def take_step_lock(self, patience: Optional[float] = None) -> None:
+    def take_step_lock(self, patience: Optional[Patience] = None) -> None:
         """The session lock that guards a step while no transaction holds the fence."""
-        began = time.monotonic()
+        wait = self.wait(patience=patience)
         while not self._db.try_step_lock():
-            if patience is not None and time.monotonic() > began + patience:
-                raise Changed("a break-glass run has taken over")
-            self._tell_blocked(False)
-            time.sleep(POLL_SECONDS)
+            wait.pause()
 
     @contextmanager
     def run_lock(self, wait: bool = True) -> Iterator[None]:
@@ -363,6 +394,7 @@ class Target:
         self._db.limit_idle_session()
         if claim:
             self._db.present(str(claim.token), claim.incarnation, lasting=True)
+            self._db.show_election(lasting=True)
         else:  # the row's token would go stale in the middle, when a round claims and waits for this step
             self._db.give_reason(f"manage.py migrate without a quorum: {step.id}")
 
@@ -378,10 +410,10 @@ class Target:
 
     def finish(self, claim: Optional[Claim], last: Prerequisite, seconds: float) -> None:
         """Returns once the run's steps and the round's outcome are durable. After a lost connection, it retries for `seconds`."""
-        until = time.monotonic() + seconds
+        until, wait = time.monotonic() + seconds, self.wait()
         while True:
             try:
-                with self._db.writing():
+                with unmasked(), self._db.writing():
                     self._db.commit_synchronously()
                     if claim:
                         self._hold(claim)
@@ -391,12 +423,12 @@ class Target:
                         self._ledger.write_succeeded(claim)
                 return
             except Busy:
-                pass
+                wait.pause()
             except DatabaseError as error:
                 self._look_again(error)
                 if time.monotonic() > until:
                     raise
-            time.sleep(POLL_SECONDS)
+                time.sleep(POLL_SECONDS)
 
     def abandoned(self, step: Step) -> bool:
         """Whether the step is marked as begun, and no process holds the step lock."""
@@ -407,6 +439,12 @@ class Target:
             self._look_again(error)
             return False
         return mark is not None and not mark.ended
+
+    def forget_mark(self, step: Step) -> None:
+        """Lets a step that is safe to repeat run again, unless another process is running it."""
+        with self._db.writing():
+            if self._db.step_lock_free(exclusive=True):
+                self._ledger.forget_begun(step.id)
 
     def open_marks(self) -> List[Begun]:
         """The steps that were begun and have no known end."""
@@ -458,14 +496,14 @@ class Target:
 
     def make_recorder(self, claim: Optional[Claim]) -> None:
         """Django would create its history table outside the fence: in several processes at once, and without a token."""
-        recorder = MigrationRecorder(self._db.connection)
+        recorder, wait = MigrationRecorder(self._db.connection), self.wait()
         while not recorder.has_table():
             try:
                 with self.holding(claim, 0):
                     recorder.ensure_schema()
                 return
             except Busy:
-                time.sleep(POLL_SECONDS)
+                wait.pause()
 
     @contextmanager
     def holding(self, claim: Optional[Claim], lock_timeout: float) -> Iterator[None]:
@@ -500,6 +538,8 @@ class Target:
         if claim is not None and (fence.claim.token, fence.claim.incarnation) != (claim.token, claim.incarnation):
             raise FencedOut(fence.claim.token)
         self._db.present(str(fence.claim.token), fence.claim.incarnation)
+        if claim is not None:
+            self._db.show_election()
         return claim or Claim(fence.claim.token, fence.claim.incarnation)
 
     def _check(self, step: Step, fake: bool) -> None:
@@ -528,10 +568,10 @@ def left_unfinished(mark: Begun) -> str:
     )
 
 
-def _coded_blocker(who: str, session: str) -> Message:
-    if who == BREAK_GLASS_RUN:
-        return coded("BLOCKED_BY_BREAK_GLASS", session=session)
-    return coded("BLOCKED_BY_APPLIER", session=session) if who else coded("BLOCKED", session=session)
+def _coded_blocker(blocker: Blocker) -> Message:
+    if blocker.role == BREAK_GLASS_RUN:
+        return coded("BLOCKED_BY_BREAK_GLASS", session=blocker.session)
+    return coded("BLOCKED_BY_APPLIER" if blocker.role else "BLOCKED", session=blocker.session)
 
 
 def words_of(error: BaseException) -> str:

@@ -1,5 +1,6 @@
 """What a migration's operations reveal before they run: whether it may be run twice, and which tables it will lock. No operation is executed."""
 
+import re
 from typing import Any, Iterator, List, Sequence
 
 from django.db import migrations, router
@@ -11,6 +12,7 @@ from .table_locks import ACCESS_EXCLUSIVE, SHARE, SHARE_ROW_EXCLUSIVE, TableLock
 
 _SQL_ONLY_PACKAGES = ("django", "syzygy", "syzygy_client")  # apart from RunPython, their operations only send SQL
 _PURE_DEFAULTS = ("builtins", "datetime", "decimal", "django", "uuid")
+_REPEATABLE_INDEX_CHANGE = re.compile(r"(?i)CREATE (?:UNIQUE )?INDEX CONCURRENTLY (?!ON )|DROP INDEX CONCURRENTLY IF EXISTS ")
 
 
 def uses_transaction(connection: Any, atomic: bool) -> bool:
@@ -20,8 +22,11 @@ def uses_transaction(connection: Any, atomic: bool) -> bool:
 
 def is_repeatable(migration: Migration) -> bool:
     """True if a rollback undoes all of it: it calls no code of the project, and leaves its transaction alone."""
-    own_methods = type(migration).apply is not Migration.apply or type(migration).unapply is not Migration.unapply
-    return not own_methods and all(_is_repeatable(operation) for operation in _flattened(migration.operations))
+    return not _has_own_methods(migration) and all(_is_repeatable(operation) for operation in _flattened(migration.operations))
+
+
+def _has_own_methods(migration: Migration) -> bool:
+    return type(migration).apply is not Migration.apply or type(migration).unapply is not Migration.unapply
 
 
 def _is_repeatable(operation: Any) -> bool:
@@ -37,6 +42,23 @@ def is_plain_sql(operation: Any) -> bool:
         texts = [(sql, statements(sql)) for sql in (*scripts(operation.sql), *scripts(operation.reverse_sql))]
         return not any(controls_transaction(parts) or handles_errors(sql, parts) for sql, parts in texts)
     return True
+
+
+def only_changes_indexes(migration: Migration, backward: bool) -> bool:
+    """True if it only builds and drops indexes concurrently, in a way that can be repeated. See :mod:`.concurrent_indexes`."""
+    changes = [change for operation in _flattened(migration.operations) for change in _index_changes(operation, backward)]
+    return not _has_own_methods(migration) and bool(changes) and all(changes)
+
+
+def _index_changes(operation: Any, backward: bool) -> Iterator[bool]:
+    """For each of its statements that is not a SET, whether it is such a change."""
+    if not is_built_in(type(operation)):
+        yield False
+    elif isinstance(operation, migrations.RunSQL):
+        parts = (one for sql in scripts(operation.reverse_sql if backward else operation.sql) for one in statements(sql))
+        yield from (bool(_REPEATABLE_INDEX_CHANGE.match(one)) for one in parts if not re.match(r"(?i)(?:RE)?SET ", one))
+    else:  # their module needs the driver of PostgreSQL
+        yield any(base.__name__ in ("AddIndexConcurrently", "RemoveIndexConcurrently") for base in type(operation).__mro__)
 
 
 def is_built_in(operation_class: Any) -> bool:

@@ -1,29 +1,40 @@
-"""A thread that keeps a migration's transaction alive while its Python code computes. A frozen process sends nothing, and the server ends it."""
+"""A thread that shows the server that this process is alive while its Python code computes.
+
+A frozen process sends nothing. The server then ends its transaction, and another applier can tell that its session is lost.
+"""
 
 import threading
-from typing import Callable, Optional
+from contextlib import ExitStack, contextmanager
+from functools import partial
+from typing import Callable, Iterator
+
+from .databases import LEASE_SECONDS, Database
+from .patching import replaced
+
+BEATS_PER_LIMIT = 4
 
 
-class Heartbeat:
-    """Calls `beat` every `interval` seconds between `with` and its end, but never while another thread holds :attr:`quiet`."""
+@contextmanager
+def beating(db: Database, limit: float) -> Iterator[None]:
+    """`limit`: the seconds for which the session may be idle."""
+    beat, stopped = db.heartbeat(), threading.Event()
+    if beat is None:
+        yield
+        return
 
-    def __init__(self, beat: Optional[Callable[[], None]], interval: float) -> None:
-        self._beat, self._interval = beat, interval
-        self._stopped = threading.Event()
-        self.quiet = threading.RLock()
-
-    def __enter__(self) -> "Heartbeat":
-        if self._beat is not None:
-            threading.Thread(target=self._run, args=(self._beat,), name="syzygy heartbeat", daemon=True).start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._stopped.set()
-        with self.quiet:  # waits for a beat in progress
-            pass
-
-    def _run(self, beat: Callable[[], None]) -> None:
-        while not self._stopped.wait(self._interval):
-            with self.quiet:
-                if not self._stopped.is_set():
+    def run(beat: Callable[[], None]) -> None:
+        while not stopped.wait(min(limit, LEASE_SECONDS) / BEATS_PER_LIMIT):
+            with db.quiet:
+                if not stopped.is_set():
                     beat()
+
+    def quietly(call: Callable[[], None]) -> None:
+        with db.quiet:
+            call()
+
+    with ExitStack() as stack:
+        for name in ("commit", "rollback", "close"):  # a beat just after one of these would begin another transaction
+            stack.enter_context(replaced(db.connection, name, partial(quietly, getattr(db.connection, name))))
+        stack.callback(quietly, stopped.set)
+        threading.Thread(target=run, args=(beat,), name="syzygy heartbeat", daemon=True).start()
+        yield

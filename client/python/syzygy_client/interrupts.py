@@ -7,8 +7,9 @@ handlers.
 import signal
 import socket
 import threading
+from contextlib import contextmanager
 from types import FrameType
-from typing import Any, Callable, Dict, Optional
+from typing import Any, Callable, Dict, Iterator, Optional
 
 LISTENED = ("SIGTERM", "SIGINT")
 PATIENCE_SECONDS = 0.5  # how long the main thread has to handle a signal before its statement is cancelled
@@ -21,6 +22,20 @@ class Interrupted(KeyboardInterrupt):
         self.signal = number
         self.why = why
         super().__init__(why)
+
+
+@contextmanager
+def unmasked() -> Iterator[None]:
+    """Raises an interruption that another error has replaced. Django's cleanup fails in that way after an interrupted COMMIT."""
+    try:
+        yield
+    except Exception as error:
+        cause = error.__context__
+        while cause is not None and not isinstance(cause, Interrupted):
+            cause = cause.__context__
+        if cause is None:
+            raise
+        raise Interrupted(cause.signal, cause.why) from None
 
 
 class Interrupts:

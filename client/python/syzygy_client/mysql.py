@@ -6,14 +6,14 @@ No transaction can guard a migration there. A named lock of the session does, fo
 import hashlib
 import re
 from contextlib import closing, contextmanager, suppress
-from typing import Dict, Iterator, Tuple
+from typing import Dict, Iterator, Optional
 
 from django.db import transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.utils import DatabaseError, InterfaceError
 
 from .compare import Identity
-from .databases import IDLE, OPEN, SCHEMA, Database
+from .databases import IDLE, LEASE_SECONDS, OPEN, SCHEMA, Blocker, Database
 from .sql_files import read_statements
 from .statements import is_plain_query, statements
 
@@ -125,17 +125,22 @@ class MySql(Database):
     def _other_holder(self) -> int:
         return int(self.execute(f"select nullif(is_used_lock({self._lock_sql}), connection_id())")[0][0] or 0)
 
-    def blocker(self) -> Tuple[int, str, str]:
+    def blocker(self) -> Optional[Blocker]:
+        """Without a heartbeat, a silent session may be healthy. Any session may be that of a round."""
         holder = self._other_holder()
         if not holder:
-            return 0, "", ""
-        rows = self.execute("select user, host from information_schema.processlist where id = %s", [holder])
-        return holder, "", f"session {holder}" + "".join(f" ({user}@{host})" for user, host in rows)
+            return None
+        rows = self.execute("select user, host, command, time from information_schema.processlist where id = %s", [holder])
+        session = f"session {holder}" + "".join(f" ({user}@{host})" for user, host, *_ in rows)
+        is_working = any(command != "Sleep" or seconds < LEASE_SECONDS for *_, command, seconds in rows)
+        return Blocker(session, holder, is_working=is_working, is_elected=True)
 
-    def terminate(self, pid: int) -> None:
+    def terminate(self, pid: int) -> bool:
         with suppress(DatabaseError):  # it has ended, or is another user's and will be waited for
             if pid == self._other_holder():  # a restarted server reuses the numbers
                 self.execute(f"kill {int(pid)}")
+                return True
+        return False
 
     def cancel(self) -> None:
         """Stops the statement of a run that another thread waits for. The drivers have no call for that."""

@@ -4,6 +4,7 @@
 """
 
 import os
+from functools import partial
 from typing import Any, Callable, List, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -20,6 +21,7 @@ from .plan import DOWN, UP, Plan, Step
 from .settings import RoundSettings
 from .stages.planning import step_stages
 from .suggestion import command as command
+from .waiting import Patience
 
 SUCCEEDED, FAILED = "succeeded", "failed"
 ASK_SECONDS = 5.0
@@ -52,9 +54,8 @@ class Operator:
         self._disk = MigrationLoader(None).disk_migrations
         self._who, self._reason = user_and_host(), str(options["reason"])
         self._incarnation, self._sequence = os.urandom(16).hex(), 0
-        target = Target.of(
-            self._connection, rounds.application, self._name, lambda step: names_of(self._disk, step), lambda blocked: say(blocked.note)
-        )
+        names, patience = partial(names_of, self._disk), Patience(rounds.lock_patience)
+        target = Target.of(self._connection, rounds.application, self._name, names, lambda blocked: say(blocked.note), patience)
         if target is None:
             raise ConfigurationError(f"the database {options['database']} has no fence, so there is nothing to repair")
         refuse_copy(self._connection, options)
@@ -123,7 +124,7 @@ class Operator:
         if (round_.get("plan") or {}).get("opaque"):
             raise ConfigurationError(f"the round ran another tool; see syzygy status --target {self._name} for how to resolve it")
         token = rules.number(self._resolve(round_, phase="PHASE_BEGIN", revision=view["revision"]), "token")
-        if not isinstance(self._target.claim(Claim(token, self._incarnation, round_["id"]), False), Claimed):
+        if not isinstance(self._target.claim(Claim(token, self._incarnation, round_["id"])), Claimed):
             raise SyzygyError("another process has claimed the fence; rerun this command")
         return token
 
@@ -131,7 +132,8 @@ class Operator:
         try:
             self._target.settle(mark, completed, self._who, self._reason)
         except Busy:
-            session = self._target.database.blocker()[2] or "another process"
+            blocker = self._target.database.blocker()
+            session = blocker.session if blocker else "another process"
             raise RoundEnded(
                 f"{mark.step} may still be running in {session}. When that has ended, check the database and rerun this command",
                 rules.EXIT_ELSEWHERE,

@@ -109,10 +109,8 @@ class _Guard:
         self._tables, self._is_stale = [_Table(*row) for row in self._db.raw(_TABLES, fetch=True)], False
         session = self._db.connection.connection
         if self._tables and session is not self._session:
-            ((pid, self._before),) = self._db.raw(
-                "SELECT pg_catalog.pg_backend_pid(), pg_catalog.current_setting('row_security')", fetch=True
-            )
-            self._session, self._is_pooled = session, pid != session.info.backend_pid
+            self._before = self._db.value("SELECT pg_catalog.current_setting('row_security')")
+            self._session, self._is_pooled = session, self._db.is_pooled()
         if self._tables and not self._is_pooled:
             self._db.raw(f"SET row_security = {self._setting}")
 

@@ -38,6 +38,7 @@ instance_file      SYZYGY_INSTANCE_FILE          the path prefix of the files th
 lock_timeout       SYZYGY_LOCK_TIMEOUT           the longest that one attempt may wait in a lock queue (500 ms; 0: wait as plain Django does)
 lock_patience      SYZYGY_LOCK_PATIENCE          how long a migration waits for a lock in total before it fails (5 min; 0: no limit)
 on_blocked         SYZYGY_ON_BLOCKED             ``terminate`` ends the session of a lost applier that is in the way; ``wait`` waits for it
+keeps_session      SYZYGY_KEEPS_SESSION          ``true``: a proxy before the database gives each connection a session of its own
 =================  ============================  ==========================================================================
 
 Durations are seconds, or strings in the syntax of the ``syzygy`` command: ``500ms``, ``30s``, ``2h``, ``1h30m``.
@@ -74,6 +75,7 @@ OPTIONS = {
         "lock_timeout",
         "lock_patience",
         "on_blocked",
+        "keeps_session",
     ),
 }
 
@@ -97,6 +99,7 @@ VARIABLES = {  # the environment variable of each option
     "lock_timeout": "SYZYGY_LOCK_TIMEOUT",
     "lock_patience": "SYZYGY_LOCK_PATIENCE",
     "on_blocked": "SYZYGY_ON_BLOCKED",
+    "keeps_session": "SYZYGY_KEEPS_SESSION",
     "region": "SYZYGY_REGION",
     "regions": "SYZYGY_REGIONS",
     "hold": "SYZYGY_HOLD",
@@ -291,6 +294,11 @@ def without_target() -> RoundSettings:
     return replace(rounds, link=replace(rounds.link, endpoints=()))
 
 
+def keeps_session(options: Mapping[str, object], environ: Mapping[str, str]) -> bool:
+    """From the setting ``SYZYGY``. It also applies to a project without a target."""
+    return _Source(ROUNDS, options, environ).flag("keeps_session")
+
+
 def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> RoundSettings:
     """Like :func:`load`, for the setting ``SYZYGY``."""
     source = _Source(ROUNDS, options, environ)
@@ -305,6 +313,7 @@ def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> Ro
     on_blocked = source.text("on_blocked") or RoundSettings.on_blocked
     if on_blocked not in ("wait", "terminate"):
         raise ConfigurationError(f"{source.named('on_blocked')} must be wait or terminate, not {on_blocked!r}")
+    source.flag("keeps_session")  # an invalid value is refused before any migration runs
     regions = source.names("regions")
     return RoundSettings(
         link=source.link(""),

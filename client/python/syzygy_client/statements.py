@@ -1,11 +1,12 @@
 """Splits PostgreSQL scripts into statements, and recognises them by their first words. The ``syzygy`` program does the full analysis."""
 
 import re
-from typing import List, Sequence
+from typing import Iterator, List, Sequence
 
 _NO_CODE = re.compile(
     r"""("[^"]*")|--[^\n]*|/\*.*?\*/|\b[Ee]'(?:[^'\\]|\\.|'')*'|'[^']*'|(?<![\w$])(\$(?:[^\W\d]\w*)?\$).*?\2""", re.DOTALL
 )
+_IN_BLOCK = re.compile(r"(?i)(?:^|\b(?:BEGIN|THEN|ELSE|LOOP) )(?:(?P<ddl>(?:ALTER|CREATE|DROP|LOCK|REFRESH|TRUNCATE) .*)|EXECUTE\b)")
 _ENDING = r"\b(?:COMMIT|END|ROLLBACK|ABORT)\b"
 
 
@@ -30,6 +31,49 @@ def with_blocks_opened(sql: str) -> List[str]:
         return block[0] if "COMMIT" in inner else ";".join(one for one in inner if re.match(r"(?:ALTER|CREATE|DROP|LOCK) ", one))
 
     return statements(re.sub(r"(?s)\bDO \$syzygy\$(.*?)\$syzygy\$", ddl, sql))
+
+
+def items(text: str) -> Iterator[str]:
+    """The parts between the commas that are outside parentheses, brackets and quotes."""
+    depth = start = 0
+    for token in re.finditer(r"""[][(),]|"[^"]*"|'[^']*'""", text):
+        depth += (token[0] in "([") - (token[0] in ")]")
+        if token[0] == "," and not depth:
+            yield text[start : token.start()].strip()
+            start = token.end()
+    yield text[start:].strip()
+
+
+def is_block(statement: str) -> bool:
+    return bool(re.match(r"(?i)DO\b", statement))
+
+
+def possible_statements(sql: str) -> Iterator[str]:
+    """:func:`statements`, with every DO block replaced by the DDL that any of its branches runs, also from a string literal."""
+    for text in statement_texts(sql):
+        for one in statements(text):
+            if is_block(one):
+                yield from (inner for body in _literals(text) for inner in _ddl_of_block(body))
+            else:
+                yield one
+
+
+def _ddl_of_block(body: str) -> Iterator[str]:
+    for text in statement_texts(body):
+        found = _IN_BLOCK.search(" ".join(statements(text)))
+        if found and found["ddl"]:
+            yield found["ddl"]
+        elif found:
+            yield from (one for literal in _literals(text) for one in possible_statements(literal))
+
+
+def _literals(sql: str) -> Iterator[str]:
+    """The values of its string literals. Escapes with a backslash stay as they are written."""
+    for match in re.finditer(rf"(?:'[^']*')+|{_NO_CODE.pattern}", sql, re.DOTALL):
+        if tag := match[2]:
+            yield match[0][len(tag) : -len(tag)]
+        elif match[0][0] in "Ee'":
+            yield match[0].lstrip("Ee")[1:-1].replace("''", "'")
 
 
 def is_plain_query(sql: str) -> bool:
@@ -59,8 +103,9 @@ def controls_transaction(statements: Sequence[str]) -> bool:
 
 def handles_errors(sql: str, statements: Sequence[str]) -> bool:
     """A DO block that could swallow a lock timeout, or commit before one."""
-    block = any(re.match(r"(?i)DO\b", one) for one in statements)
-    return block and bool(re.search(r"(?i)\b(?:OTHERS|lock_not_available|55P03|55000|COMMIT|ROLLBACK|CALL)\b", sql))
+    return any(map(is_block, statements)) and bool(
+        re.search(r"(?i)\b(?:OTHERS|lock_not_available|55P03|55000|COMMIT|ROLLBACK|CALL)\b", sql)
+    )
 
 
 def precedes_queries(sql: str) -> bool:

@@ -5,24 +5,26 @@ the step lock and by a mark in the database. The mark is committed no later than
 """
 
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from typing import Any, Callable, Iterator, List, Optional, Sequence, Tuple, TypeVar
 
-from django.db import transaction
+from django.db import DatabaseError, InterfaceError, transaction
 from django.db.migrations import Migration
 
 from .compare import Claim
 from .databases import ABORTED, IDLE
 from .fence import Busy, Changed, Prerequisite, Target
-from .heartbeat import Heartbeat
-from .lock_wait import LockWait
+from .heartbeat import beating
+from .interrupts import unmasked
+from .lock_wait import Call, LockWait
 from .mysql import Commits
 from .patching import replaced
 from .plan import Step
 from .statements import ending, is_plain_query, sets_isolation, statements
+from .waiting import Patience, WaitExpired
 
 STEP_LOCK_SECONDS = 5.0  # the timeout for taking the step lock inside a transaction, for which a break-glass run may be waiting
-BEATS_PER_LEASE = 4
 T = TypeVar("T")
 
 
@@ -37,6 +39,7 @@ class StepGuard:
         locks: Optional[LockWait],
         warn: Callable[[str], None],
         resumable: bool = False,
+        restartable: bool = False,
     ) -> None:
         self._target, self._step, self._claim, self._prerequisite, self._who = target, step, claim, prerequisite, who
         self._locks, self._warn = locks, warn
@@ -49,6 +52,7 @@ class StepGuard:
         self._prelude: Optional[List[Tuple[str, Any]]] = None  # the operations' statements, as long as all of them are SET
         self._began = 0.0
         self.resumable = resumable  # it keeps its own position in the database, and so needs no mark
+        self.restartable = restartable  # it has a mark, but may run again from its start
         self.started = False  # the migration's code has been called
         self.marked = False  # part of the migration may be committed
         self.recorded: Optional[Prerequisite] = None  # its history row; committed if the guard ends without an error
@@ -102,10 +106,16 @@ class StepGuard:
     def _ending(self) -> Iterator[None]:
         self._db.read_settings()
         try:
-            yield
-        except BaseException as error:
+            with unmasked():
+                yield
+        except KeyboardInterrupt:
             # Otherwise the mark stays open: a restarted pod must not run the migration from its beginning.
-            is_known = not isinstance(error, KeyboardInterrupt) and not (self._commits and self._commits.has_changed)
+            if self.marked and self.restartable:
+                with suppress(DatabaseError, InterfaceError):
+                    self._target.forget_mark(self._step)
+            raise
+        except BaseException as error:
+            is_known = not (self._commits and self._commits.has_changed)
             if self.marked and is_known and not self._db.is_lost(error):
                 self._target.mark_failed(self._step, error)
             raise
@@ -116,11 +126,10 @@ class StepGuard:
     @contextmanager
     def _running(self) -> Iterator[None]:
         connection = self._connection
-        commit, rollback, close = connection.commit, connection.rollback, connection.close
-        heartbeat = Heartbeat(self._db.heartbeat(), self._db.lease / BEATS_PER_LEASE)
+        idle_limit = self._locks.idle_limit if self._locks else 0
 
         def end(how: str, call: Callable[[], None]) -> None:
-            with heartbeat.quiet:  # a beat just after the end would begin another transaction
+            with self._db.quiet:  # a beat just after the end would begin another transaction
                 if self._commits:
                     self._commits.ended(how)
                 if self.marked or self._own or connection.in_atomic_block or not how:
@@ -130,11 +139,10 @@ class StepGuard:
 
         self.started, self._began = True, time.monotonic()
         with ExitStack() as stack:
-            stack.enter_context(replaced(connection, "commit", lambda: end("COMMIT", commit)))
-            stack.enter_context(replaced(connection, "rollback", lambda: end("ROLLBACK", rollback)))
-            stack.enter_context(replaced(connection, "close", lambda: end("", close)))
+            stack.enter_context(beating(self._db, idle_limit or self._db.lease))
+            for name, how in (("commit", "COMMIT"), ("rollback", "ROLLBACK"), ("close", "")):
+                stack.enter_context(replaced(connection, name, partial(end, how, getattr(connection, name))))
             stack.enter_context(connection.execute_wrapper(self._statement))
-            stack.enter_context(heartbeat)
             yield
 
     @contextmanager
@@ -181,7 +189,7 @@ class StepGuard:
             self._keep_first_statement_first(text, params, parts)
         if not self.marked and ending(parts):
             return self._end_transaction(ending(parts), run)
-        return run() if self._locks is None or many else self._locks.run(text, parts, run)
+        return run() if self._locks is None or many else self._locks.run(Call(execute, sql, params, context, text), parts)
 
     def _keep_first_statement_first(self, sql: str, params: Any, parts: Sequence[str]) -> None:
         """SET TRANSACTION, and LOCK above READ COMMITTED, must precede the transaction's first query, and the fence was one. The migration
@@ -229,7 +237,10 @@ class StepGuard:
             if why_not:
                 self._warn(f"{self._step.id} ends its transaction, and continues unfenced: {why_not}; use a direct connection")
             else:
-                self._target.take_step_lock(STEP_LOCK_SECONDS)
+                try:
+                    self._target.take_step_lock(Patience(STEP_LOCK_SECONDS))
+                except WaitExpired:
+                    raise Changed("a break-glass run has taken over") from None
                 self._locked = True
             self._target.mark(self._step, self._claim, self._held, self._locked)
         self.marked = True
@@ -245,6 +256,16 @@ class StepGuard:
             self._own = False
 
 
+def _guards(connection: Any) -> List[StepGuard]:
+    owners = (getattr(wrapper, "__self__", None) for wrapper in connection.execute_wrappers)
+    return [owner for owner in owners if isinstance(owner, StepGuard)]
+
+
 def is_guarded(connection: Any) -> bool:
     """Is a migration running on this connection? What it calls is part of it."""
-    return any(isinstance(getattr(wrapper, "__self__", None), StepGuard) for wrapper in connection.execute_wrappers)
+    return bool(_guards(connection))
+
+
+def limits_lock_waits(connection: Any) -> bool:
+    """Whether the statements on this connection get Syzygy's lock timeout."""
+    return any(guard._locks is not None for guard in _guards(connection))

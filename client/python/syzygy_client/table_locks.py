@@ -5,12 +5,17 @@ one that it misses still has a lock timeout.
 """
 
 import re
-from dataclasses import dataclass
-from typing import AbstractSet, Dict, Iterator, List, Optional, Sequence, Tuple
+from dataclasses import dataclass, field, replace
+from typing import AbstractSet, Dict, Iterable, Iterator, List, Optional, Sequence, Set, Tuple
+
+from .statements import is_block, items, possible_statements, statement_texts
+from .statements import statements as statements_of
 
 SHARE, SHARE_ROW_EXCLUSIVE, EXCLUSIVE, ACCESS_EXCLUSIVE = "SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE"
+SHARE_UPDATE_EXCLUSIVE = "SHARE UPDATE EXCLUSIVE"  # the mode of a vacuum; it does not block the application
 _WRITERS = ("RowExclusiveLock", "ShareUpdateExclusiveLock", "ShareRowExclusiveLock", "ExclusiveLock", "AccessExclusiveLock")
-CONFLICTS = {  # as pg_locks names them; weaker modes do not block the application
+CONFLICTS = {  # as pg_locks names them
+    SHARE_UPDATE_EXCLUSIVE: (*_WRITERS[1:], "ShareLock"),
     SHARE: _WRITERS,
     SHARE_ROW_EXCLUSIVE: (*_WRITERS, "ShareLock"),
     EXCLUSIVE: (*_WRITERS, "ShareLock", "RowShareLock"),
@@ -20,8 +25,9 @@ CONFLICTS = {  # as pg_locks names them; weaker modes do not block the applicati
 _WORD = r'(?:(?:"[^"]+")+|[^\W\d][\w$]*)'
 _NAME = rf"{_WORD}(?:\.{_WORD})?"
 _NAMES = rf"{_NAME}(?: ?, ?{_NAME})*"
-_NOT_BLOCKING = (  # the only action of an ALTER TABLE
-    rf"VALIDATE CONSTRAINT {_WORD}|(?:RE)?SET \([^)]*\)|ALTER (?:COLUMN )?{_WORD} SET STATISTICS \S+|CLUSTER ON {_WORD}"
+_NOT_BLOCKING = (  # an action of ALTER TABLE
+    rf"VALIDATE CONSTRAINT {_WORD}|(?:RE)?SET ?\([^)]*\)|ALTER (?:COLUMN )?{_WORD} (?:SET STATISTICS \S+|(?:RE)?SET ?\([^)]*\))"
+    rf"|CLUSTER ON {_WORD}|SET WITHOUT CLUSTER"
     rf"|DETACH PARTITION {_NAME} (?:CONCURRENTLY|FINALIZE)|ATTACH PARTITION .*"
 )
 _BLOCKS_WRITES = rf"(?:ADD (?:CONSTRAINT {_WORD} )?FOREIGN KEY|(?:EN|DIS)ABLE (?:REPLICA |ALWAYS )?TRIGGER)\b"
@@ -36,6 +42,16 @@ _SIMPLE = (
     (rf"ALTER SEQUENCE (?:IF EXISTS )?({_NAME}) (?!RENAME |OWNER |SET )", SHARE_ROW_EXCLUSIVE),
     (rf"(?:CREATE TABLE .*? PARTITION OF|ALTER TABLE .*? ATTACH PARTITION) ({_NAME})", ACCESS_EXCLUSIVE),
 )
+_CONFLICTS_WITH_VACUUM = (
+    rf"ALTER TABLE (?:IF EXISTS )?(?:ONLY )?({_NAME}) ",
+    rf"CREATE (?:UNIQUE )?INDEX CONCURRENTLY (?:IF NOT EXISTS )?(?:{_WORD} )?ON (?:ONLY )?({_NAME})",
+    rf"DROP INDEX CONCURRENTLY (?:IF EXISTS )?({_NAME})",
+    rf"REINDEX (?:INDEX|TABLE) CONCURRENTLY ({_NAME})",
+)
+_SPARES_PARTITIONS = (
+    rf"(?:ALTER TABLE (?:IF EXISTS )?|LOCK (?:TABLE )?|TRUNCATE (?:TABLE )?|CREATE .*? ON )ONLY |CREATE TABLE .*? PARTITION OF "
+    rf"|ALTER TABLE (?:IF EXISTS )?{_NAME} (?:RENAME TO|OWNER TO|SET SCHEMA|DETACH PARTITION|\w+ (?:FORCE )?ROW LEVEL) |\w+ POLICY "
+)
 
 
 @dataclass(frozen=True)
@@ -44,6 +60,11 @@ class TableLock:
     mode: str
     partners: str = ""  # also locked: the tables at the other end of "all" foreign keys, or of those of a "constraint" or "column"
     part: str = ""  # that constraint or column
+    has_partitions: bool = field(default=True, compare=False)  # the statement locks the table's partitions too
+
+    @property
+    def is_strong(self) -> bool:
+        return self.mode != SHARE_UPDATE_EXCLUSIVE
 
     @property
     def name(self) -> str:
@@ -51,15 +72,66 @@ class TableLock:
         return re.sub(_WORD, lambda word: word[0] if word[0][0] == '"' else f'"{word[0].lower()}"', self.table)
 
 
+@dataclass(frozen=True)
+class LockRequest:
+    """The locks of one string of SQL."""
+
+    certain: Sequence[TableLock] = ()  # the strong locks outside DO blocks
+    possible: Sequence[TableLock] = ()  # all strong locks, in the order of the statements, and with repetitions
+    weak: Sequence[TableLock] = ()  # see vacuum_locks()
+    has_block: bool = False
+    start: int = 0  # the offset of the first statement that may take a strong lock
+    leading: Sequence[TableLock] = ()  # the locks of that statement, unless it is a DO block
+
+    @classmethod
+    def exactly(cls, locks: Sequence[TableLock]) -> "LockRequest":
+        return cls(certain=locks, possible=locks, leading=locks)
+
+    @classmethod
+    def of(cls, sql: str, statements: Sequence[str]) -> "LockRequest":
+        has_block = any(map(is_block, statements))
+        opened = list(possible_statements(sql)) if has_block else statements
+        possible = [lock for statement in opened for lock in _locks_with_reach(statement)]
+        request = cls(table_locks(statements), possible, vacuum_locks(statements), has_block)
+        start = 0
+        for text in statement_texts(sql) if possible else ():
+            start = sql.index(text, start)
+            if locks := table_locks(list(possible_statements(text))):
+                is_certain = not any(map(is_block, statements_of(text)))
+                return replace(request, start=start if sql[:start].strip() else 0, leading=locks if is_certain else ())
+            start += len(text)
+        return request
+
+
 def table_locks(statements: Sequence[str]) -> Tuple[TableLock, ...]:
     """`statements`: from :func:`syzygy_client.statements.statements`."""
-    return tuple(dict.fromkeys(lock for statement in statements for lock in _locks(statement)))
+    return tuple(dict.fromkeys(lock for statement in statements for lock in _locks_with_reach(statement)))
 
 
-def upgraded_tables(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[str]:
-    """Those that are locked against writes, and are now to be locked against reads too."""
+def vacuum_locks(statements: Sequence[str]) -> Tuple[TableLock, ...]:
+    """The locks of the statements that block no query, but must wait for a vacuum."""
+    weak = (one for one in statements if not table_locks([one]))
+    matches = (re.match(pattern, one, re.I) for one in weak for pattern in _CONFLICTS_WITH_VACUUM)
+    return tuple(dict.fromkeys(TableLock(found[1], SHARE_UPDATE_EXCLUSIVE) for found in matches if found))
+
+
+def strongest_first(first: Sequence[TableLock], later: Iterable[TableLock]) -> List[TableLock]:
+    """The locks to take before a statement, so that none is upgraded. Those are `first`, and then the upgrades within `later`."""
+    weaker: Set[str] = set()
+    stronger: Dict[str, TableLock] = {}
+    for lock in (*first, *later):
+        if lock.mode != ACCESS_EXCLUSIVE:
+            weaker.add(lock.name)
+        elif lock.name in weaker:
+            stronger.setdefault(lock.name, lock)
+    strengthened = (lock if lock.mode == ACCESS_EXCLUSIVE else stronger.get(lock.name, lock) for lock in first)
+    return list(dict.fromkeys((*strengthened, *stronger.values())))
+
+
+def upgrades(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[TableLock]:
+    """The locks against reads that are wanted on tables which are already locked against writes."""
     readable = {lock.name for lock in held} - {lock.name for lock in held if lock.mode == ACCESS_EXCLUSIVE}
-    return sorted({lock.name for lock in wanted if lock.mode == ACCESS_EXCLUSIVE} & readable)
+    return [lock for lock in wanted if lock.mode == ACCESS_EXCLUSIVE and lock.name in readable]
 
 
 def may_scan(statement: str) -> bool:
@@ -71,6 +143,12 @@ def may_scan(statement: str) -> bool:
     return bool(re.match(r"CREATE (?:UNIQUE )?INDEX (?!CONCURRENTLY )", words, re.I))
 
 
+def _locks_with_reach(statement: str) -> Iterator[TableLock]:
+    if statement[:6].upper() != "INSERT":  # a script may have a hundred thousand of those
+        for lock in _locks(statement):
+            yield replace(lock, has_partitions=not re.match(_SPARES_PARTITIONS, statement, re.I))
+
+
 def _locks(statement: str) -> Iterator[TableLock]:
     for pattern, mode in _SIMPLE:
         if found := re.match(pattern, statement, re.I):
@@ -79,7 +157,7 @@ def _locks(statement: str) -> Iterator[TableLock]:
         yield from (TableLock(name, ACCESS_EXCLUSIVE, "all") for name in re.findall(_NAME, found[1]))
     if found := re.match(rf"LOCK (?:TABLE )?(?:ONLY )?({_NAMES})(?: IN ([A-Z ]+) MODE)?", statement, re.I):
         mode = (found[2] or ACCESS_EXCLUSIVE).upper()
-        yield from (TableLock(name, mode) for name in re.findall(_NAME, found[1]) if mode in CONFLICTS)
+        yield from (TableLock(name, mode) for name in re.findall(_NAME, found[1]) if mode in CONFLICTS and mode != SHARE_UPDATE_EXCLUSIVE)
     if found := re.match(rf"ALTER TABLE (?:IF EXISTS )?(?:ONLY )?({_NAME}) (.*)", statement, re.I):
         yield from _altered(found[1], found[2])
     if re.match(r"(?:ALTER|CREATE(?: UNLOGGED)?) TABLE ", statement, re.I):
@@ -87,9 +165,10 @@ def _locks(statement: str) -> Iterator[TableLock]:
 
 
 def _altered(table: str, actions: str) -> Iterator[TableLock]:
-    if re.fullmatch(_NOT_BLOCKING, actions, re.I):
+    blocking = [action for action in items(actions) if not re.fullmatch(_NOT_BLOCKING, action, re.I)]
+    if not blocking:
         return
-    yield TableLock(table, SHARE_ROW_EXCLUSIVE if re.match(_BLOCKS_WRITES, actions, re.I) else ACCESS_EXCLUSIVE)
+    yield TableLock(table, SHARE_ROW_EXCLUSIVE if all(re.match(_BLOCKS_WRITES, one, re.I) for one in blocking) else ACCESS_EXCLUSIVE)
     for partners, pattern in (
         ("constraint", rf"DROP CONSTRAINT (?:IF EXISTS )?({_WORD})"),
         ("column", rf"DROP (?!CONSTRAINT )(?:COLUMN )?(?:IF EXISTS )?({_WORD})"),

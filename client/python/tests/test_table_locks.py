@@ -2,7 +2,17 @@ import os
 import unittest
 
 from syzygy_client.statements import statements
-from syzygy_client.table_locks import ACCESS_EXCLUSIVE, EXCLUSIVE, SHARE, SHARE_ROW_EXCLUSIVE, Approach, TableLock, table_locks
+from syzygy_client.table_locks import (
+    ACCESS_EXCLUSIVE,
+    EXCLUSIVE,
+    SHARE,
+    SHARE_ROW_EXCLUSIVE,
+    Approach,
+    LockRequest,
+    TableLock,
+    strongest_first,
+    table_locks,
+)
 
 ORDERS = TableLock("orders", ACCESS_EXCLUSIVE)
 LOCKS = {
@@ -32,6 +42,8 @@ LOCKS = {
     "lock table orders in exclusive mode": [TableLock("orders", EXCLUSIVE)],
     "LOCK orders IN ROW EXCLUSIVE MODE": [],
     "ALTER TABLE orders VALIDATE CONSTRAINT k": [],
+    "ALTER TABLE orders VALIDATE CONSTRAINT k, VALIDATE CONSTRAINT l, ALTER a SET (n_distinct = 1, n_distinct_inherited = 1)": [],
+    "ALTER TABLE orders DISABLE TRIGGER t, ADD note text": [ORDERS],
     "ALTER TABLE orders DETACH PARTITION old CONCURRENTLY": [],
     "CREATE INDEX CONCURRENTLY ON orders (a)": [],
     "DROP INDEX CONCURRENTLY IF EXISTS i": [],
@@ -43,6 +55,35 @@ class TableLocksTest(unittest.TestCase):
     def test_the_locks_of_statements(self) -> None:
         for sql, locks in LOCKS.items():
             self.assertEqual(list(table_locks(statements(sql))), locks, sql)
+
+    def test_the_locks_in_a_block(self) -> None:
+        for sql in (
+            "DO $$ BEGIN IF true THEN alter table orders add a int; END IF; END $$",
+            "do language plpgsql $x$ declare n int; begin for n in 1..2 loop lock orders; end loop; end $x$",
+            "DO 'BEGIN IF a = ''b;'' THEN NULL; ELSE LOCK orders; END IF; END'",
+            "DO $$ BEGIN EXECUTE 'ALTER TABLE orders ADD a text DEFAULT ''x'''; RAISE NOTICE 'DROP TABLE a'; END $$",
+        ):
+            request = LockRequest.of(sql, statements(sql))
+            self.assertEqual((list(request.certain), request.possible, list(request.leading)), ([], [ORDERS], []), sql)
+
+    def test_the_statements_before_the_first_lock_are_told_apart(self) -> None:
+        sql = "UPDATE a SET b = ';'; -- ;\nLOCK orders; LOCK people"
+        request = LockRequest.of(sql, statements(sql))
+        self.assertEqual((sql[request.start :], request.leading), ("-- ;\nLOCK orders; LOCK people", (ORDERS,)))
+
+    def test_the_statements_that_only_a_vacuum_can_delay(self) -> None:
+        for sql in (
+            "ALTER TABLE orders VALIDATE CONSTRAINT k",
+            "CREATE INDEX CONCURRENTLY ON orders (a)",
+            "REINDEX TABLE CONCURRENTLY orders",
+        ):
+            self.assertEqual([lock.table for lock in LockRequest.of(sql, statements(sql)).weak], ["orders"], sql)
+
+    def test_no_lock_is_upgraded(self) -> None:
+        weaker, other = TableLock('"orders"', SHARE), TableLock("people", SHARE)
+        self.assertEqual(strongest_first([], [other, weaker, ORDERS]), [ORDERS])
+        self.assertEqual(strongest_first([other, weaker], [ORDERS]), [other, ORDERS])
+        self.assertEqual(strongest_first([], [ORDERS, weaker, other]), [])
 
     def test_the_vectors_that_postgresql_confirms(self):
         with open(os.path.join(os.path.dirname(__file__), "effects_vectors.txt"), encoding="utf-8") as file:

@@ -6,11 +6,13 @@ Run by ctest (e2e_django_applier) through in_venv.py. $SYZYGYD names the daemon.
 import signal
 import unittest
 
+import psycopg
+
 from ..support.daemon import Daemon
 from ..support.pooler import Pooler
 from ..support.postgres import Postgres
-from ..support.processes import SLOWNESS, Process, wait_until
-from .shop import FILL, INITIAL, PARTIES, SETTINGS, STEPS, Shop
+from ..support.processes import SLOWNESS, Process, free_port, wait_until
+from .shop import FILL, HOLD, INITIAL, PARTIES, SETTINGS, STEPS, Shop
 
 LEASE = 3 * SLOWNESS
 SIZE = STEPS["0003_size"]
@@ -138,24 +140,80 @@ class ApplierTest(unittest.TestCase):
         self.assertIn("Move the RunPython operation into a migration of its own", self.deadlock(shop))
 
     def test_the_server_resolves_a_deadlock_on_a_lock_that_cannot_be_foreseen(self) -> None:
-        hidden = 'migrations.RunSQL("DO $$ BEGIN LOCK shop_order; END $$")'
+        hidden = "migrations.RunSQL(\"DO $$ BEGIN EXECUTE concat('LOCK ', 'shop_order'); END $$\")"
         shop = self.shop({"0002_fill": f'migrations.RunSQL("LOCK shop_crate"), {FILL}, {hidden}'})
         self.assertIn("deadlock detected", self.deadlock(shop))
 
-    def test_a_stronger_lock_does_not_abort_a_request_that_reads_and_then_writes(self) -> None:
-        weaker = "CREATE TABLE faxes (id bigint REFERENCES shop_order)"
-        shop = self.shop({"0002_size": f'migrations.RunSQL(["{weaker}", "DELETE FROM shop_crate"]), {SIZE}'})
-        has_asked = "SELECT bool_or(NOT granted) OR count(*) = 1 FROM pg_locks WHERE relation = 'shop_order'::regclass"
-        with self.postgres.connect(shop.database) as gate, self.postgres.connect(shop.database) as request:
-            gate.execute("BEGIN; LOCK shop_crate")
-            process = self.alone(shop, SYZYGY_LOCK_TIMEOUT="1m")
-            wait_until("the migration has the weaker lock", lambda: shop.query("SELECT FROM pg_locks WHERE NOT granted"))
-            request.execute("BEGIN; SELECT FROM shop_order")
-            # The migration queues for a few milliseconds, so only the server can react in time.
-            spin = f"DO $$ BEGIN WHILE NOT ({has_asked}) LOOP END LOOP; DELETE FROM shop_order; END $$"
-            request.execute(f"SET statement_timeout = '1min'; SELECT pg_terminate_backend({gate.info.backend_pid}); {spin}; COMMIT")
-            gate.close()
-        self.ended(shop, process)
+    def test_a_healthy_applier_without_a_quorum_is_awaited_and_never_terminated(self) -> None:
+        shop = self.shop({"0002_fill": FILL})
+        healthy = self.alone(shop, SHOP_SQL=HOLD)
+        wait_until("it applies", lambda: shop.query("SELECT FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))
+        elected = shop.migrate(PARTIES[1], "--vote", quorum=1, SYZYGY_ON_BLOCKED="terminate")
+        shop.waits(elected, "blocked by another applier")
+        impatient = self.alone(shop, "--quorum-timeout", "1", SYZYGY_LOCK_PATIENCE="200ms", SYZYGY_ON_BLOCKED="terminate")
+        self.ended(shop, impatient, 85)
+        self.assertIn("timed out after 1 s waiting for the process that runs shop.0002_fill", impatient.output())
+        shop.release()
+        self.ended(shop, healthy)
+        self.ended(shop, elected)
+        self.assertEqual(shop.query("SELECT note FROM shop_order"), [(PARTIES[0],)])
+        self.assertNotIn("was lost", healthy.output())
+
+    def test_python_code_outside_a_transaction_does_not_look_frozen(self) -> None:
+        shop = self.shop({"0002_compute!": "migrations.RunPython(lambda *_: __import__('time').sleep(600))"})
+        shop.migrate(PARTIES[0], "--vote", quorum=1)
+        beat = "SELECT state_change FROM pg_stat_activity WHERE datname = current_database() AND state = 'idle' AND query ~ '^show'"
+        first = wait_until("it sends a heartbeat", lambda: shop.query(beat))
+        wait_until("it sends another", lambda: shop.query(beat) not in ([], first))
+
+    def test_another_region_restarts_concurrent_indexes(self) -> None:
+        builds = [f"CREATE INDEX CONCURRENTLY by_note_{table} ON shop_{table} (note)" for table in ("crate", "order")]
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            with self.subTest(number.name):
+                shop = self.shop({"0002_indexes!": f"migrations.RunSQL({builds})"})
+                with self.postgres.connect(shop.database) as writer, writer.transaction():
+                    writer.execute("DELETE FROM shop_order")
+                    regions = shop.together(parties=PARTIES[:2], quorum=2)
+                    regions.pop(shop.applier(regions, "CONCURRENTLY by_note_order")).stop(number)
+                self.ended(shop, *regions.values())
+                self.assertEqual(shop.query("SELECT indisvalid FROM pg_index WHERE indexrelid::regclass::text ~ '^by_'"), [(True,)] * 2)
+
+    def test_another_index_of_the_same_name_is_not_taken_for_built(self) -> None:
+        shop = self.shop({"0002_index!": 'migrations.RunSQL("CREATE UNIQUE INDEX CONCURRENTLY by_note ON shop_order (note)")'})
+        self.execute(shop, "CREATE INDEX by_note ON shop_order (note)")
+        self.ended(shop, self.alone(shop), 1)
+        self.assertIn('relation "by_note" already exists', shop.said())
+
+    def test_an_invalid_index_is_not_accepted_in_a_transaction(self) -> None:
+        create = "CREATE UNIQUE INDEX {} IF NOT EXISTS one_note ON shop_order (note)"
+        shop = self.shop({"0002_index": f"migrations.RunSQL({create.format('')!r})"})
+        self.execute(shop, "INSERT INTO shop_order (note) VALUES ('a'), ('a')")
+        self.assertRaises(psycopg.IntegrityError, self.execute, shop, create.format("CONCURRENTLY"))
+        self.execute(shop, "DELETE FROM shop_order")
+        self.ended(shop, self.alone(shop), 65)
+        self.execute(shop, shop.said().split("rerun migrate: ")[1])
+        self.ended(shop, self.alone(shop))
+        self.assertEqual(shop.query("SELECT indisvalid FROM pg_index WHERE indexrelid = 'one_note'::regclass"), [(True,)])
+
+    def test_a_failed_build_leaves_no_index_on_any_partition_and_a_revert_drops_all(self) -> None:
+        build, drop = "CREATE UNIQUE INDEX CONCURRENTLY one ON logs (day, n)", "DROP INDEX CONCURRENTLY one"
+        shop = self.shop({"0002_index!": f'migrations.RunSQL("{build}", "{drop}")'})
+        partitions = "".join(f"CREATE TABLE logs_{day} PARTITION OF logs FOR VALUES IN ({day}); " for day in (1, 2, 3))
+        self.execute(shop, f"CREATE TABLE logs (day int, n int) PARTITION BY LIST (day); {partitions}")
+        self.execute(shop, "INSERT INTO logs VALUES (1, 1), (2, 1), (2, 1), (2, 2)")
+        indexes = "SELECT indisvalid FROM pg_index WHERE indrelid::regclass::text ~ '^logs'"
+        self.ended(shop, self.alone(shop), 1)
+        self.assertEqual(shop.query(indexes), [])
+        self.execute(shop, "DELETE FROM logs WHERE (day, n) = (2, 1)")
+        self.ended(shop, self.alone(shop))
+        self.assertEqual(shop.query(indexes), [(True,)] * 4)
+        self.ended(shop, self.alone(shop, "shop", "0001"))
+        self.assertEqual(shop.query(indexes), [])
+
+    def test_a_refused_connection_applies_nothing(self) -> None:
+        shop = self.shop({"0002_size": SIZE})
+        self.ended(shop, self.alone(shop, SHOP_PORT=str(free_port())), 66)
+        self.assertNotIn("unfenced", shop.said())
 
     def test_the_shorter_timeout_wins(self) -> None:
         settings = "current_setting('lock_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout')"
@@ -166,7 +224,7 @@ class ApplierTest(unittest.TestCase):
             self.execute(shop, f"ALTER DATABASE {shop.database} SET idle_in_transaction_session_timeout = '{idle}'")
             self.ended(shop, self.alone(shop))
             self.ended(shop, self.alone(shop, "shop", "0001"))
-        self.assertEqual(shop.query("SELECT note FROM shop_order ORDER BY id"), [("500ms 15s",), ("90ms 9s",)])
+        self.assertEqual(shop.query("SELECT note FROM shop_order ORDER BY id"), [("500ms 2s",), ("90ms 9s",)])
 
     def test_a_frozen_applier_loses_its_locks_and_a_busy_one_keeps_them(self) -> None:
         computes = f"migrations.RunPython(lambda *_: __import__('time').sleep({LEASE + 1}))"

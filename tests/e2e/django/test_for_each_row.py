@@ -170,7 +170,9 @@ class ResumingTest(LoopCase):
         self.write('ForEachRow("Order", mark, unmark, where=Q(note="a"))')
         self.manage("migrate")
         self.interrupt("shop", "0001")
-        self.manage("migrate", "shop", "0001")
+        refusal = self.manage("migrate", code=65)
+        self.assertIn("the revert of shop.0005_loop was interrupted", refusal)
+        self.manage(*refusal.split("manage.py ")[1].split())
         self.assertEqual(self.notes(), {"a": ROWS})
 
     def test_faking_discards_the_cursor(self):

@@ -206,6 +206,8 @@ class WritingTest(OnlineTest):
         for damage, message in (
             (lambda: source.write_text(source.read_text().replace("by_note", "by_text")), "has changed since its steps were written"),
             (lambda: steps.write_text(steps.read_text().replace("CONCURRENTLY", "")), "was edited"),
+            (lambda: steps.write_text(""), "is empty"),
+            (lambda: steps.write_text(steps.read_text()[:-20]), "was edited"),
             (steps.unlink, "cannot be read"),
         ):
             damage()

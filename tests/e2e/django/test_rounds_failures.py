@@ -226,17 +226,3 @@ class FailuresTest(RoundsCase):
         self.assertEqual(stale.wait(), 0, stale.output())  # it hears what became of the round
         self.assertEqual((shop.recorded(), shop.fills()), (before, 1))
         self.assertEqual(before, list(STEPS))
-
-    def test_a_lock_that_an_application_holds(self) -> None:
-        """It waits outside the lock queue, so that no query waits behind it."""
-        shop = self.shop()
-        self.ended(shop, shop.together("--pre-deploy"))
-        with self.postgres.connect(shop.database) as application:
-            application.execute("BEGIN; SELECT * FROM shop_order")
-            clusters = shop.together()
-            wait_until("it steps back", lambda: "waiting for a lock on shop_order" in shop.said())
-            with self.postgres.connect(shop.database) as another:
-                another.execute("SET statement_timeout = '5s'; SELECT * FROM shop_order")
-            application.execute("COMMIT")
-        self.ended(shop, clusters)
-        self.assertEqual(shop.recorded(), list(STEPS))

@@ -4,8 +4,8 @@ import re
 from typing import Dict, List, Sequence, Set
 
 from ..online.step import Kind, Step
-from ..statements import statement_texts
-from .reader import NAME, WORD, Loss, Reader, casts_in, identifier, items, type_name
+from ..statements import items, statement_texts
+from .reader import NAME, WORD, Loss, Reader, casts_in, identifier, type_name
 
 _REVERSE = rf"(?s)  syzygy_reverse\.({WORD}) := (.*?);\n"
 _LITERAL = r"'[^']*'"

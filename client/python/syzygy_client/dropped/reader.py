@@ -5,9 +5,9 @@ It recognises statements by their first words. In a transaction, the server's ch
 
 import re
 import string
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
+from typing import Any, Dict, List, NamedTuple, Optional, Tuple
 
-from ..statements import with_blocks_opened
+from ..statements import items, with_blocks_opened
 
 Loss = Dict[str, Any]
 
@@ -121,17 +121,6 @@ def _cascades(text: str) -> bool:
 
 def identifier(word: str) -> str:
     return word[1:-1].replace('""', '"') if word.startswith('"') else word.translate(_FOLDED)
-
-
-def items(text: str) -> Iterator[str]:
-    """The parts between the commas that are outside parentheses, brackets and quotes."""
-    depth = start = 0
-    for token in re.finditer(r"""[][(),]|"[^"]*"|'[^']*'""", text):
-        depth += (token[0] in "([") - (token[0] in ")]")
-        if token[0] == "," and not depth:
-            yield text[start : token.start()].strip()
-            start = token.end()
-    yield text[start:].strip()
 
 
 def casts_in(expression: str, column: str) -> Optional[List[str]]:

@@ -17,6 +17,7 @@ from django.db.utils import DatabaseError, InterfaceError
 from .. import __version__, mysql, recovery, regions, rules
 from ..backfills import refusing_backfills
 from ..compare import Snapshot
+from ..concurrent_indexes import with_concurrent_indexes
 from ..daemon import Daemon, Message, Trouble
 from ..deployment import Terms, why_unfinished
 from ..dropped.keeper import Keeper
@@ -45,6 +46,7 @@ from ..stages import config as stage_config
 from ..stages.planning import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
 from ..take_back.postponed import skipping_finished
 from ..tenants.errors import TenantsFailed
+from ..waiting import patience_of
 
 STAGED = apps.is_installed("syzygy")
 if STAGED:
@@ -96,7 +98,7 @@ def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mappi
     base = with_online_steps(skipping_finished(base), verifies, has_tenants=bool(options.get("fleet")))
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
-    base = with_row_loops(base, partial(_say, command, options))
+    base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options))
     return warning_about_large_tables(
         refusing_backfills(protecting_rows(restoring_removals(base))), lambda text: command.stderr.write(f"syzygy: warning: {text}")
     )
@@ -133,7 +135,10 @@ class Migrate:
         self.unknown = UNKNOWN
         self.stages: Dict[str, str] = {}  # as first planned: the remaining steps must keep their stages after a takeover
         self.passed_gate = False
-        self.target = Target.of(self.connection, rounds.application, self.target_name, self.names, self.blocked)
+        self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
+        self.target = Target.of(
+            self.connection, rounds.application, self.target_name, self.names, self.blocked, patience_of(rounds, options)
+        )
 
     def guards_old_code(self) -> bool:
         """Whether the release gate or a quorum, and not the command's place in a pipeline, tells when old code has stopped."""
@@ -184,6 +189,15 @@ class Migrate:
     @property
     def commits_ddl(self) -> bool:
         return self.target is not None and not self.target.database.transactional_ddl
+
+    @contextmanager
+    def reporting_database_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except (DatabaseError, InterfaceError) as error:
+            if error is self.failure or self.target is None:
+                raise
+            raise RoundEnded(f"{self.target.describe()}: {words_of(error)}", rules.EXIT_DATABASE) from error
 
     def refuse_interrupted(self) -> None:
         """Without transactional DDL, any migration can leave a schema that no plan expects. REQUIRES: Syzygy's tables exist."""

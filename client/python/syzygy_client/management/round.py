@@ -2,27 +2,28 @@
 
 import socket
 import sys
-from contextlib import contextmanager, suppress
-from typing import Any, Dict, Iterator, List, Optional, Set
+from contextlib import suppress
+from typing import Any, Dict, List, Optional, Set
 
 from django.core.management.base import BaseCommand
 from django.db.utils import DatabaseError, InterfaceError
 
 from .. import regions, rules
 from ..coded import coded
-from ..compare import Claim, compare
+from ..compare import Claim, Snapshot, compare
 from ..daemon import Daemon, Message
 from ..databases import state_of
 from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
-from ..executor import DjangoPlan, Lost, Run, coded_failure, files_of, idle, limited
+from ..executor import DjangoPlan, Lost, Run, coded_failure, files_of, idle, is_restartable, limited
 from ..fence import Changed, Claimed, FencedOut, Name, Target, words_of
-from ..interrupts import Interrupted, Interrupts
-from ..plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
+from ..interrupts import Interrupted, Interrupts, unmasked
+from ..plan import DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
 from ..progress import Progress
 from ..region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
 from ..session import VOTES_UNKNOWN, Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from ..settings import BARRIER, RoundSettings
 from ..stages.planning import guessed_steps, pending_stages, refuse_guesses
+from ..waiting import WaitExpired
 from .migrating import CLIENT_VERSION, Migrate, voting
 
 
@@ -58,7 +59,6 @@ class Round(Migrate):
         self.bound = False
         self.guesses: Optional[DjangoPlan] = None
         self.session: Optional[Session] = None
-        self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
         self.interrupts = Interrupts(self.cancel)
 
     def may_vote(self) -> bool:
@@ -128,15 +128,6 @@ class Round(Migrate):
             else:
                 left.add(node.key)
         return steps
-
-    @contextmanager
-    def reporting_database_errors(self) -> Iterator[None]:
-        try:
-            yield
-        except (DatabaseError, InterfaceError) as error:
-            if error is self.failure:
-                raise
-            raise RoundEnded(f"{self.database.describe()}: {words_of(error)}", rules.EXIT_DATABASE) from error
 
     def migrate(self) -> None:
         with self.interrupts, self.reporting_database_errors():
@@ -275,7 +266,10 @@ class Round(Migrate):
             )
         claim = Claim(elected.token, session.me.incarnation, elected.round, fenced, fenced)
         try:
-            claimed = self.database.claim(claim, self.rounds.on_blocked == "terminate")
+            claimed = self.database.claim(claim)
+        except WaitExpired:
+            session.confirm(claim="CLAIM_DECLINED", reason="blocked while claiming the fence", codedReason=coded("CLAIM_BLOCKED"))
+            raise
         except (DatabaseError, InterfaceError) as error:
             self.warn(f"this process cannot apply the migrations, so another region will be elected: {words_of(error)}")
             why = coded("DATABASE_ERROR", operation="claim the fence", error=words_of(error), sql_state=state_of(error))
@@ -284,7 +278,7 @@ class Round(Migrate):
         if not isinstance(claimed, Claimed):
             session.confirm(claim="CLAIM_REFUSED", rowToken=str(claimed.token))
             return
-        finding = compare(elected.plan, elected.round, claimed.snapshot, claimed.previous)
+        finding = compare(elected.plan, elected.round, self._without_restartable_mark(elected, claimed), claimed.previous)
         plan = self.own_plan(session) or Plan()
         if finding["kind"] != "KIND_BEGUN":
             self.refuse_interrupted()
@@ -300,6 +294,16 @@ class Round(Migrate):
             session.report("FAILED", message=message, codedMessage=coded("PLAN_DIFFERS"), sessionEnded=True)
             return
         self._run(session, elected, claim, first)
+
+    def _without_restartable_mark(self, elected: Elected, claimed: Claimed) -> Snapshot:
+        """Returns the claim's snapshot, after forgetting that a lost applier has begun a migration which is safe to repeat."""
+        begun = (step for step in elected.plan.steps if claimed.snapshot.unfinished(step.id))
+        for step in begun if claimed.previous.fenced and not elected.settle else ():
+            migration = self.disk.get(self.names(step.id)[0])
+            if migration and is_restartable(migration, step.direction == DOWN, self.database.database):
+                self.database.forget_mark(step)
+                return self.database.snapshot(elected.round)
+        return claimed.snapshot
 
     def _send_signals(self, session: Session) -> None:
         """Every migration is applied, but the round has no outcome: post_migrate may not have completed. Confirming would end the round."""
@@ -327,7 +331,7 @@ class Round(Migrate):
         own_session = self.database.session()
         try:
             executor = limited(self.executor, (step.id for step in session.prefix.steps)) if session.prefix else self.executor
-            with self.database.run_lock():
+            with unmasked(), self.database.run_lock():
                 self.django(run.guarding(executor))
                 run.finish()
         except Interrupted as stopped:

@@ -16,12 +16,14 @@ from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transacti
 
 from ..activity import activity_of
 from ..casts import step_corrector
-from ..databases import state_of
+from ..concurrent_indexes import find_index, guarding_indexes
+from ..databases import Postgres, lifted, state_of
 from ..dropped.forecast import forecast_sql
 from ..dropped.step import run_online_step
 from ..patching import replaced
 from ..row_waits import LIMIT_ROW_WAIT, commit_batch
 from ..statements import statement_texts
+from ..step_guard import limits_lock_waits
 from ..tenants.backend import has_tenants
 from .authorship import is_generated
 from .names import with_live_names
@@ -33,14 +35,11 @@ BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writ
 BATCH_PAGES = (4, 200)
 
 _RAISED = "P0001"  # by a precondition in the generated SQL
+_UNSUPPORTED = ("0A000", "42809")  # as when a partitioned table gets a constraint USING INDEX or NOT VALID
 _CONCURRENTLY = re.compile(r"(?m)^((?:CREATE|CREATE UNIQUE|DROP) INDEX) CONCURRENTLY")
 _PAGES = """
 SELECT coalesce(max(pg_relation_size(part)), 0) / current_setting('block_size')::bigint
 FROM (SELECT %(table)s::regclass AS part UNION SELECT relid FROM pg_partition_tree(%(table)s::regclass)) AS parts
-"""
-_INDEX = """
-SELECT indexrelid::regclass::text, indisvalid FROM pg_index JOIN pg_class ON oid = indexrelid
-WHERE indrelid = %s::regclass AND relname = (parse_ident(%s))[1]::name
 """
 
 
@@ -66,6 +65,7 @@ class Runner:
 
     def __init__(self, migration: Any, connection: Any) -> None:
         self._migration, self._connection = migration, connection
+        self._db = Postgres(connection, "")
         self.file = load(migration)
         self._is_in_callers_transaction = not connection.get_autocommit()  # as for a new tenant
         self._position = Position(connection, migration.app_label, migration.name)
@@ -91,7 +91,8 @@ class Runner:
                 sql = corrected(self._named(step.sql))
                 for placeholder, literal in literals.items():
                     sql = literal.join(re.split(rf"(?<!')'{re.escape(placeholder)}'(?!')", sql))
-                with replaced(activity, "is_generated", is_generated(step, self.file.steps, self._migration)):
+                generated = is_generated(step, self.file.steps, self._migration)
+                with replaced(activity, "is_generated", generated), guarding_indexes(self._connection, adopts=False):
                     run[step.kind](replace(step, sql=sql, index=self._named(step.index)))
 
     def can_undo(self, first: int) -> bool:
@@ -125,28 +126,22 @@ class Runner:
 
     def _create_index(self, step: Step) -> None:
         """An interrupted build leaves an invalid index, or a valid one that was not recorded."""
-        if self._find_index(step) and not (self.reached and self.reached.begun):
-            self._execute(step.sql)  # the name is taken, and not by this step
-        elif not self._drop_if_invalid(step):
-            with self._begun(lambda: self._drop_if_invalid(step)):  # an invalid unique index still rejects writes
+
+        def drop_leftover() -> None:
+            if leftover := find_index(self._db, step.table, step.index):
+                self._execute(f"DROP INDEX CONCURRENTLY {leftover.name}")
+
+        found = find_index(self._db, step.table, step.index)
+        if found is None or found.is_leftover:
+            with self._begun(drop_leftover):  # the step stays begun for as long as its index is there
                 self._execute(step.sql)
+        elif not (self.reached and self.reached.begun):
+            self._execute(step.sql)  # the name is taken, and not by this step
         self._transaction("")
 
     def _drop_index(self, step: Step) -> None:
         self._execute(f"DROP INDEX CONCURRENTLY IF EXISTS {step.index}")
         self._transaction("")
-
-    def _find_index(self, step: Step) -> Any:
-        with self._connection.cursor() as cursor:
-            cursor.execute(_INDEX, [step.table, step.index])
-            return cursor.fetchone()
-
-    def _drop_if_invalid(self, step: Step) -> bool:
-        """Returns whether a valid index remains."""
-        name, is_valid = self._find_index(step) or ("", False)
-        if name and not is_valid:
-            self._execute(f"DROP INDEX CONCURRENTLY {name}")
-        return bool(is_valid)
 
     def _verify(self, step: Step) -> None:
         drop, add, validate = statement_texts(step.sql)
@@ -178,6 +173,7 @@ class Runner:
 
         def attempt() -> float:
             began = time.monotonic()
+            self._override_settings()
             self._execute(f"{LIMIT_ROW_WAIT}; {sql}")
             return began
 
@@ -201,10 +197,18 @@ class Runner:
 
     @contextmanager
     def _moving(self, to: Optional[Reached]) -> Iterator[None]:
+        is_outermost = self._connection.get_autocommit()
         with transaction.atomic(using=self._connection.alias):
+            if is_outermost:
+                self._override_settings()
             self._position.move(self.reached, to)
             yield
         self.reached = to
+
+    def _override_settings(self) -> None:
+        """At the start of a transaction. The role's settings are meant for the application, and the steps must see each row's latest version."""
+        timeouts = ["statement_timeout", "transaction_timeout", *["lock_timeout"] * limits_lock_waits(self._connection)]
+        self._db.raw(f"SET TRANSACTION ISOLATION LEVEL READ COMMITTED; {lifted(timeouts)}")
 
     @contextmanager
     def _explaining(self, step: Step) -> Iterator[None]:
@@ -212,11 +216,11 @@ class Runner:
         try:
             yield
         except DatabaseError as error:
-            hints = (f"hint: {one}" for one in self._hints(step, state_of(error) == _RAISED))
+            hints = (f"hint: {one}" for one in self._hints(step, state_of(error)))
             error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *hints]),)
             raise
 
-    def _hints(self, step: Step, is_refused: bool) -> Iterator[str]:
+    def _hints(self, step: Step, state: str) -> Iterator[str]:
         command = partial(_command, self._migration, self._connection)
         if step.hint:
             yield step.hint
@@ -225,10 +229,10 @@ class Runner:
             return
         if self.reached:
             yield f"To undo the earlier steps, run: {command('--abandon')}"
-        if is_refused:
+        if state == _RAISED:
             schema = f" --schema={shlex.quote(self._connection.schema_name)}" if has_tenants(self._connection) else ""
             yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')}{schema} (with --flag=… for a flag of split)"
-        if is_refused and not self._migration.finished_by:
+        if state in (_RAISED, *_UNSUPPORTED) and not self._migration.finished_by:
             yield f"To apply the migration as written, with its locks, run: {command('--remove')}"
 
     def _named(self, sql: str) -> str:

@@ -110,6 +110,8 @@ def load(migration: Any) -> StepsFile:
         raise StepsError(
             f"the steps file of {migration} cannot be read: {shown_path(path)}\nhint: Commit it, and ship it with the migration. {hint}"
         ) from None
+    if not text.strip():
+        raise StepsError(f"{shown_path(path)} is empty\nhint: Restore it from version control. {hint}")
     if checksum(text) != migration.steps:
         raise StepsError(f"{shown_path(path)} was edited, or belongs to another version of {migration}\nhint: {hint}")
     try:

@@ -6,7 +6,7 @@ If it were deleted when its loop ends, a kill just before Django records the mig
 import inspect
 from typing import Any, List, NamedTuple, Optional, Sequence
 
-from django.db import connections, transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.models.signals import post_delete, post_save
@@ -122,6 +122,23 @@ class StoredCursor(Cursor):
 
     def _overtaken(self) -> SyzygyError:
         return SyzygyError(f"another process has run batches of {self._migration}; rerun this command when it has ended")
+
+
+def refuse_interrupted_revert(connection: Any, applied: Sequence[Any]) -> None:
+    """Django's history still shows such a migration as applied, although some of its rows are reverted."""
+    with_loops = {(migration.app_label, migration.name): migration for migration in applied if loops_in(migration.operations)}
+    if not with_loops or not _has_table(connection):
+        return
+    for app, name, passed in _query(
+        connection, f"SELECT app, name, passed FROM {TABLE} WHERE operation LIKE %s AND passed > 0", ["down %"]
+    ):
+        if (app, name) in with_loops:
+            previous = max((key[1] for key in with_loops[app, name].dependencies if key[0] == app), default="zero")
+            database = "" if connection.alias == DEFAULT_DB_ALIAS else f" --database={connection.alias}"
+            raise LoopRefused(
+                f"the revert of {app}.{name} was interrupted after {passed:,} rows, so only some rows have its change\n"
+                f"hint: Finish the revert, and then rerun this command to apply it again: manage.py migrate {app} {previous}{database}"
+            )
 
 
 def running_migration(operation: Any) -> Any:

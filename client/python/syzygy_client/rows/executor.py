@@ -6,6 +6,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
 from ..progress import listening
+from .cursor import refuse_interrupted_revert
 from .form import is_resumable, require_form
 
 
@@ -16,6 +17,9 @@ def with_row_loops(base: Type[MigrationExecutor], say: Callable[[str], None]) ->
     class WithRowLoops(base):
         def migration_plan(self, targets: Any, clean_start: bool = False) -> Any:
             plan = super().migration_plan(targets, clean_start=clean_start)
+            if not clean_start and not any(backward for _, backward in plan):
+                applied = [migration for key, migration in self.loader.disk_migrations.items() if key in self.loader.applied_migrations]
+                refuse_interrupted_revert(self.connection, applied)
             for migration, _ in () if clean_start else plan:
                 require_form(migration)
                 if is_resumable(migration):

@@ -1,5 +1,5 @@
 -- Who holds a lock that conflicts with those a statement needs. PostgreSQL only; the format is that of ledger.sql.
--- The C++ applier embeds this file, and builds its own query in place of "holders".
+-- The C++ applier embeds this file. Each applier builds its own query for the holders from it.
 
 --- partner keys
 -- A join condition: the foreign keys `c` whose other table is locked together with the table `w.oid`.
@@ -34,37 +34,6 @@ order by coalesce(a.xact_start, p.prepared), l.virtualtransaction
 
 --- blocks others
 select exists (select from pg_catalog.pg_locks where not granted and pg_catalog.pg_backend_pid() = any (pg_catalog.pg_blocking_pids(pid)))
-
---- holders
--- $1 is a JSON array of {"table", "conflicts", "partners", "part"}. `table` is spelled as in SQL; an index stands for its table, and a name that
--- does not exist is ignored. `conflicts` lists modes as pg_locks names them. `partners` adds the tables at the other end of foreign keys: "all",
--- or those of the "constraint" or "column" called `part`. Partitions and child tables are included.
-with recursive wanted as (
-  select coalesce(i.indrelid, r.oid) as oid, w.*
-  from pg_catalog.json_to_recordset($1::json) w ("table" text, conflicts text[], partners text, part text)
-  cross join lateral (select pg_catalog.to_regclass(w."table")::pg_catalog.oid as oid) r
-  left join pg_catalog.pg_index i on i.indexrelid = r.oid
-  where r.oid is not null),
-found (oid, conflicts) as (
-  select oid, conflicts from wanted
-  union all
-  select case when c.conrelid = w.oid then c.confrelid else c.conrelid end, w.conflicts
-  from wanted w join pg_catalog.pg_constraint c on {partner keys}),
-tables (oid, conflicts) as (
-  select * from found
-  union
-  select h.inhrelid, t.conflicts from tables t join pg_catalog.pg_inherits h on h.inhparent = t.oid),
-locks as (select * from pg_catalog.pg_locks),
--- The sessions that wait for this one, directly or through others.
-behind (pid) as (
-  select pg_catalog.pg_backend_pid()
-  union
-  select l.pid from locks l join behind b on not l.granted and b.pid = any (pg_catalog.pg_blocking_pids(l.pid)))
-select l.virtualtransaction, t.oid::pg_catalog.regclass::text, coalesce(l.pid, 0), coalesce(a.application_name, ''), coalesce(a.state, ''),
-  extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, p.prepared))::bigint, coalesce(p.gid, ''),
-  {is autovacuum} as autovacuum,
-  coalesce(l.pid in (select pid from behind), false) as waits_for_us
-{conflicting locks}
 
 --- may look
 select pg_catalog.has_table_privilege('pg_catalog.pg_locks', 'select') and pg_catalog.has_table_privilege('pg_catalog.pg_stat_activity', 'select')

@@ -9,7 +9,9 @@ from ..compare import Claim
 from ..databases import Postgres
 from ..errors import SyzygyError
 from ..fence import Busy, Changed, Prerequisite, Target
+from ..heartbeat import beating
 from ..plan import UP, Step
+from ..waiting import Patience
 from .lead import Lead
 from .schemas import History, Tenant
 
@@ -20,7 +22,7 @@ class TenantTarget(Target):
     def __init__(self, lead: Lead, tenant: Tenant, say: Callable[[str], None]) -> None:
         db = Postgres(lead.connection, tenant.application(lead.rounds.application))
         db.lease = lead.db.lease
-        super().__init__(db, lead.name, lead.names, lambda blocked: say(blocked.note))
+        super().__init__(db, lead.name, lead.names, lambda blocked: say(blocked.note), lead.patience)
         self._lead, self._tenant, self._claim = lead, tenant, lead.applier.claim
         self.ahead: History = frozenset()  # as in Goal
 
@@ -39,10 +41,11 @@ class TenantTarget(Target):
         self._lead.require_claim()
         return held
 
-    def take_step_lock(self, patience: Optional[float] = None) -> None:
+    def take_step_lock(self, patience: Optional[Patience] = None) -> None:
         """A round also takes the lead's, so that the next applier waits for this one, or terminates it."""
         if self._claim:
             self._lead.target.take_step_lock(patience)
+            self._lead.db.show_election(lasting=True)
         super().take_step_lock(patience)
 
     def release_step_lock(self) -> None:
@@ -50,20 +53,18 @@ class TenantTarget(Target):
             self._lead.target.release_step_lock()
         super().release_step_lock()
 
-    def tell_blocker(self) -> None:
-        self._tell_blocked(terminate=False)
-
     @contextmanager
     def at_rest(self) -> Iterator[None]:
         """A transaction during which no migration runs in the tenant. It changes no timeout, so it may be part of a request's."""
-        for _ in self._lead.attempts(f"the migration that another process runs in tenant {self._tenant}"):
+        wait = self.wait(f"the migration that another process runs in tenant {self._tenant}", self._lead.brief_patience)
+        while True:
             with suppress(Busy), transaction.atomic(using=self._db.connection.alias):
                 self._hold(None)
                 if not self._db.step_lock_free(exclusive=True):
                     raise Busy
                 yield
                 return
-            self.tell_blocker()
+            wait.pause()
 
     @contextmanager
     def alone(self) -> Iterator[None]:
@@ -76,6 +77,7 @@ class TenantTarget(Target):
             self._db.execute(f"select {self._lead.db.idle_limit()}")
             self.take_step_lock()
         try:
-            yield
+            with beating(self._db, self._db.lease):
+                yield
         finally:
             self.release_step_lock()

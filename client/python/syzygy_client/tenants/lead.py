@@ -1,9 +1,8 @@
 """The public schema, as the tenants of one command see it. Every method works whichever schema the connection is in."""
 
-import time
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Set
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set
 
 from django.apps import apps
 from django.core.management.base import BaseCommand
@@ -13,17 +12,17 @@ from ..compare import Claim
 from ..daemon import Daemon, Trouble, printable
 from ..databases import Postgres
 from ..deployment import is_paused
-from ..errors import RoundEnded, Unavailable
+from ..errors import Unavailable
 from ..executor import names_of
-from ..fence import POLL_SECONDS, Busy, FencedOut, Name, Target
+from ..fence import Busy, FencedOut, Name, Target
 from ..ledger import Ledger
 from ..observed.report import StepReport
 from ..plan import POST_DEPLOY, PRE_DEPLOY, step_key
 from ..progress import Progress
-from ..rules import EXIT_ELSEWHERE
 from ..settings import RoundSettings
 from ..stages.planning import step_stages
 from ..suggestion import command as manage_command
+from ..waiting import Patience, Wait, patience_of
 from .errors import ReleaseTooOld
 from .files import Files, Goal
 from .notes import Note, Notes
@@ -47,7 +46,8 @@ class Lead:
         self.connection = connections[options["database"]]
         self.db = Postgres(self.connection, rounds.application)
         self.name = rounds.target(options["database"])
-        self.target = Target(self.db, self.name, self.names, lambda blocked: self.say(blocked.note))
+        self.patience = patience_of(rounds, options)
+        self.target = Target(self.db, self.name, self.names, lambda blocked: self.say(blocked.note), self.patience)
         self.files, self.notes = Files(), Notes(self.db)
         self.applier = Applier()
         self.stages: Dict[str, str] = {}  # by step
@@ -58,24 +58,16 @@ class Lead:
 
     def prepare(self) -> None:
         self.target.prepare()
-        for _ in self.attempts("the migration that another process runs in the public schema"):
-            if self.notes.exists():
-                return
+        wait = self.target.wait("the migration that another process runs in the public schema", self.brief_patience)
+        while not self.notes.exists():
             with suppress(Busy), self.target.holding(None, 0):
-                self.notes.create()
-                return
+                return self.notes.create()
+            wait.pause()
 
-    def attempts(self, obstacle: str) -> Iterator[None]:
-        """Paces a polling loop. Raises :class:`RoundEnded` after `lock_patience`."""
-        began, patience = time.monotonic(), self.rounds.lock_patience
-        while True:
-            yield
-            if 0 < patience < time.monotonic() - began:
-                raise RoundEnded(
-                    f"timed out after {patience:g} s waiting for {obstacle}. Try again once it has ended, or raise SYZYGY_LOCK_PATIENCE",
-                    EXIT_ELSEWHERE,
-                )
-            time.sleep(POLL_SECONDS)
+    @property
+    def brief_patience(self) -> Patience:
+        """For the waits that a request can meet while it creates a tenant."""
+        return Patience(self.patience.seconds)
 
     @cached_property
     def requested(self) -> Goal:
@@ -150,10 +142,10 @@ class Lead:
     def await_sign_ups(self) -> None:
         """Afterwards, every tenant that has compared itself with the lead can be listed."""
         obstacle = "the transaction that creates a new tenant"
-        for _ in self.attempts(obstacle):
-            if self.exclude_sign_ups():
-                return
+        wait = Wait(obstacle, self.brief_patience)
+        while not self.exclude_sign_ups():
             self.warn_once(f"waiting for {obstacle}")
+            wait.pause()
 
     def suggest(self, *words: str) -> str:
         return manage_command(self.options, *words)

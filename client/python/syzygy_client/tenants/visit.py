@@ -10,7 +10,7 @@ from django.core.management.base import BaseCommand
 
 from ..dropped.keeper import Keeper
 from ..errors import RoundEnded
-from ..executor import WAITING, DjangoPlan, Lost, Run, step_of, user_and_host, without_apps
+from ..executor import DjangoPlan, Lost, Run, step_of, user_and_host, without_apps
 from ..fence import Changed, Name, Unfinished
 from ..kept import drop_kept, keeping
 from ..management.migrating import CHANGES_MAX, watching
@@ -192,8 +192,6 @@ class Visit:
             self._command.stdout.write(f"syzygy: {'applied' if action == 'apply_success' else 'reverted'} {migration}")
 
     def _tell(self, _index: int, _step: str, progress: Progress) -> None:
-        if progress is WAITING:
-            self._target.tell_blocker()
         self._lead.applier.tell(progress)
 
     def _warn(self, text: str) -> None:

@@ -14,16 +14,15 @@ from django.core import mail
 from django.core.management.base import CommandParser, OutputWrapper
 from django.core.management.commands import migrate as django_migrate
 from django.db import connections
-from django.db.utils import DatabaseError
 
 from syzygy_client import chain, regions, rules
 from syzygy_client.daemon import Daemon, segment
 from syzygy_client.database_defaults import preserving_defaults
 from syzygy_client.dropped.keeper import Keeper
-from syzygy_client.errors import ConfigurationError, Refused, RoundEnded, SyzygyError
+from syzygy_client.errors import ConfigurationError, Refused, RoundEnded
 from syzygy_client.executor import WAITING, Lost, Run
-from syzygy_client.fence import Changed, Target, Unfinished
-from syzygy_client.interrupts import Interrupted, Interrupts
+from syzygy_client.fence import Changed, FenceDenied, Target, Unfinished
+from syzygy_client.interrupts import Interrupted, Interrupts, unmasked
 from syzygy_client.kept import drop_kept, has_kept
 from syzygy_client.management.migrating import (
     CHANGES_MAX,
@@ -52,6 +51,7 @@ from syzygy_client.stages.checks import without_verdicts
 from syzygy_client.stages.planning import PreDeployOption, guessed_steps, step_stages
 from syzygy_client.step_guard import is_guarded
 from syzygy_client.tenants.backend import has_tenants
+from syzygy_client.unfenced import waiting_for_locks
 
 if TYPE_CHECKING:
     from syzygy_client.tenants.fleet import Fleet
@@ -263,6 +263,8 @@ class Command(_Base):
             options.update(regions.implied_options(rounds, options, is_pre_deploy(options)))
         quorum = options.get("quorum") or 1
         way: Union[_Alone, Round] = Round(self, options, rounds, quorum) if quorum > 1 or voting(options) else _Alone(self, options, rounds)
+        with way.reporting_database_errors():
+            way.connection.ensure_connection()
         if isinstance(way, _Alone) and way.needs_gate():
             stages, way = way.stages, Round(self, options, rounds, 1)
             way.stages = stages
@@ -371,13 +373,14 @@ class _Alone(Migrate):
                 )
             return self._apply_unfenced()
         try:
-            self.target.prepare()
-        except (SyzygyError, DatabaseError) as error:
+            with self.reporting_database_errors():
+                self.target.prepare()
+        except FenceDenied as error:
             self.warn(f"these migrations run unfenced: {error}. Make sure that only one process runs migrate at a time")
             return self._apply_unfenced()
         with Interrupts(self.cancel) as interrupts:
             try:
-                with self.target.run_lock():
+                with unmasked(), self.target.run_lock():
                     self._apply(self.target)
             except Interrupted as stopped:
                 with interrupts.hold():
@@ -385,7 +388,8 @@ class _Alone(Migrate):
                 sys.exit(128 + stopped.signal)
 
     def _apply_unfenced(self) -> None:
-        self.django(self.observer.unfenced(self.keeper.unfenced(self.executor, self.pre_deploy), self.pre_deploy))
+        executor = waiting_for_locks(self.executor, self.rounds, self.warn)
+        self.django(self.observer.unfenced(self.keeper.unfenced(executor, self.pre_deploy), self.pre_deploy))
 
     def _apply(self, target: Target) -> None:
         changes, fewest = 0, sys.maxsize
