@@ -3,8 +3,14 @@
 import ast
 import functools
 import inspect
+import linecache
+import sysconfig
 from contextlib import suppress
-from typing import Any, Dict
+from typing import Any, Dict, Optional, Set, Union
+
+Definition = Union[ast.FunctionDef, ast.Lambda]
+
+_LIBRARIES = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 
 
 def name_of(function: Any) -> str:
@@ -33,6 +39,32 @@ def variables_around(function: Any) -> Dict[str, Any]:
         with suppress(ValueError):  # never assigned
             around[name] = cell.cell_contents
     return around
+
+
+def is_in_library(path: str) -> bool:
+    return path.startswith(_LIBRARIES)
+
+
+def definition_of(function: Any) -> Optional[Definition]:
+    """None without source. It is taken from the whole file, because the lines of a lambda cannot be parsed alone."""
+    code = getattr(function, "__code__", None)
+    if code is None:
+        return None
+    tree = ast.parse("".join(linecache.getlines(code.co_filename, function.__globals__)))
+    definitions = (node for node in ast.walk(tree) if isinstance(node, (ast.FunctionDef, ast.Lambda)))
+    on_line = [node for node in definitions if _first_line(node) == code.co_firstlineno]
+    words = {*code.co_names, *code.co_varnames, *(one for one in code.co_consts if isinstance(one, str))}
+    return min(on_line, key=lambda node: len(words ^ _words(node)), default=None)  # a line can have several lambdas
+
+
+def _words(definition: Definition) -> Set[str]:
+    values = (getattr(node, name, None) for node in ast.walk(definition) for name in ("id", "attr", "arg", "value"))
+    return {value for value in values if isinstance(value, str)}
+
+
+def _first_line(definition: Definition) -> int:
+    decorators = definition.decorator_list if isinstance(definition, ast.FunctionDef) else []
+    return decorators[0].lineno if decorators else definition.lineno
 
 
 def model_asked_for(call: ast.expr) -> str:

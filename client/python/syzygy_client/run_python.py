@@ -46,9 +46,8 @@ def look_at_saves(operation: Any, is_atomic: bool, new_models: AbstractSet[str])
     gets_row = is_loop(operation)
     for function in filter(None, (operation.code, operation.reverse_code)):
         for save in unlocked_saves(function, gets_row, is_atomic or gets_row or bool(operation.atomic), new_models):
-            message = (
-                f"{save.function}() calls {save.method}() for rows that were read without a lock, which can undo the application's writes"
-            )
+            does = "update() with values from" if save.method == "update" else f"{save.method}() for"
+            message = f"{save.function}() calls {does} rows that were read without a lock, which can undo the application's writes"
             yield Finding("unlocked-save", "error", message, save.line, save.file)
 
 

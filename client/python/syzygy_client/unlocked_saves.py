@@ -1,26 +1,23 @@
-"""Finds where a data migration saves rows that it has read without a lock. Needs nothing but the standard library.
+"""Finds where a data migration saves rows that it has read without a lock, or passes their values to update(). Needs nothing but the standard library.
 
 It follows values through variables, collections and the project's own functions, in the order of the source. A value of unknown origin is
-not reported, and neither is a loop around update() or SQL.
+not reported, and neither is a loop around SQL.
 """
 
 import ast
 import enum
 import inspect
-import linecache
 import sys
-import sysconfig
 from typing import AbstractSet, Any, Dict, Iterable, List, NamedTuple, Optional, Sequence, Set, Union
 
-from .functions import model_asked_for, unwrapped, variables_around
+from .functions import Definition, definition_of, is_in_library, model_asked_for, unwrapped, variables_around
 
 _MANAGERS = ("objects", "_default_manager", "_base_manager")
 _QUERIES = ("all", "annotate", "exclude", "filter", "get_or_create", "in_bulk", "iterator", "only", "order_by", "select_related", "using")
 _CREATIONS = ("create", "bulk_create", "create_user", "create_superuser", "update_or_create")  # the last one locks the row that it finds
 _COLLECTING = ("add", "append", "extend", "insert", "setdefault")
-_LIBRARIES = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
-
-_Definition = Union[ast.FunctionDef, ast.Lambda]
+_VALUES = ("aggregate", "count", "values", "values_list")
+_KEYS = ("pk", "id")
 
 
 class Origin(enum.IntEnum):
@@ -28,10 +25,17 @@ class Origin(enum.IntEnum):
 
     UNKNOWN = 0
     PRIVATE = 1  # no other transaction can write it, or what it refers to
-    MODEL = 2
-    LOCKED = 3
-    REBUILT = 4  # a new instance with the key of an unlocked row: save() may insert a copy, but bulk_update() overwrites that row
-    UNLOCKED = 5
+    COMPUTED = 2  # from the fields of an unlocked row, but not that row
+    MODEL = 3
+    LOCKED = 4
+    REBUILT = 5  # a new instance with the key of an unlocked row: save() may insert a copy, but bulk_update() overwrites that row
+    OF_LOCKED = 6  # an attribute of a locked row: a current value, or a related row, which the lock does not cover
+    UNLOCKED = 7  # a row, its key, or a query
+    OF_UNLOCKED = 8  # any other attribute of an unlocked row
+
+
+_MAY_BE_UNLOCKED = (Origin.OF_LOCKED, Origin.UNLOCKED, Origin.OF_UNLOCKED)
+_OUTDATED = (Origin.COMPUTED, Origin.OF_UNLOCKED)
 
 
 class Save(NamedTuple):
@@ -44,13 +48,14 @@ class Save(NamedTuple):
 class _Search(NamedTuple):
     new_models: AbstractSet[str]
     found: Set[Save]
-    callers: List[_Definition]
-    definitions: Dict[Any, Optional[_Definition]]  # by code object
+    callers: List[Definition]
+    definitions: Dict[Any, Optional[Definition]]  # by code object
+    loops: List[Any]  # around the current statement
 
 
 def unlocked_saves(code: Any, gets_row: bool, is_atomic: bool, new_models: AbstractSet[str] = frozenset()) -> List[Save]:
     """`gets_row`: its second argument is a locked row. `new_models`, in lower case, have no other writers yet."""
-    search, function = _Search(new_models, set(), [], {}), unwrapped(code)
+    search, function = _Search(new_models, set(), [], {}, [code] * gets_row), unwrapped(code)
     if definition := _definition_of(function, search):
         bound = [Origin.UNKNOWN] * (inspect.ismethod(function) + len(getattr(code, "args", ())))
         arguments = [*bound, Origin.UNKNOWN, Origin.LOCKED if gets_row else Origin.UNKNOWN]
@@ -65,11 +70,12 @@ class _Reader(ast.NodeVisitor):
         self._search, self._function, self._is_atomic = search, function, is_atomic
         self._around = variables_around(function)
         self._variables: Dict[str, Origin] = {}
-        self._nested: Dict[str, _Definition] = {}
+        self._nested: Dict[str, Definition] = {}
         self._created: Dict[str, str] = {}  # the variable of a row, by that of its flag from get_or_create()
         self._result = Origin.UNKNOWN
+        self._compared: Set[str] = set()  # while it reads the values of an update(): the expressions that its filter requires
 
-    def read(self, definition: _Definition, arguments: Sequence[Origin], keywords: Dict[str, Origin]) -> Origin:
+    def read(self, definition: Definition, arguments: Sequence[Origin], keywords: Dict[str, Origin]) -> Origin:
         if definition in self._search.callers:
             return Origin.UNKNOWN
         names = [parameter.arg for parameter in (*definition.args.posonlyargs, *definition.args.args)]
@@ -85,6 +91,9 @@ class _Reader(ast.NodeVisitor):
 
     def _highest(self, nodes: Iterable[Optional[ast.AST]]) -> Origin:
         return max((self.visit(node) or Origin.UNKNOWN for node in nodes if node), default=Origin.UNKNOWN)
+
+    def visit(self, node: ast.AST) -> Any:
+        return Origin.UNKNOWN if self._compared and ast.dump(node) in self._compared else super().visit(node)
 
     def generic_visit(self, node: ast.AST) -> Origin:
         return self._highest(ast.iter_child_nodes(node))
@@ -109,7 +118,7 @@ class _Reader(ast.NodeVisitor):
         origin = self._highest([node.value])
         clears = isinstance(node.value, ast.Constant) and node.value.value is None
         for target in node.targets:
-            if clears and isinstance(target, ast.Attribute) and target.attr in ("pk", "id"):  # save() then inserts a copy
+            if clears and isinstance(target, ast.Attribute) and target.attr in _KEYS:  # save() then inserts a copy
                 self._assign(target.value, Origin.PRIVATE)
             else:
                 self._assign(target, origin)
@@ -139,14 +148,19 @@ class _Reader(ast.NodeVisitor):
         origin = self._highest([node.iter])
         for _ in range(2):  # the second pass sees what the first has collected
             self._assign(node.target, origin)
-            self._either(node.body, [])
+            self._repeat(node)
         self._either(node.orelse, [])
 
     def visit_While(self, node: ast.While) -> None:
         for _ in range(2):
             self.visit(node.test)
-            self._either(node.body, [])
+            self._repeat(node)
         self._either(node.orelse, [])
+
+    def _repeat(self, loop: Union[ast.For, ast.While]) -> None:
+        self._search.loops.append(loop)
+        self._either(loop.body, [])
+        self._search.loops.pop()
 
     def visit_With(self, node: ast.With) -> None:
         if self._is_atomic or not any(_opens_transaction(item.context_expr) for item in node.items):
@@ -157,6 +171,7 @@ class _Reader(ast.NodeVisitor):
         self.generic_visit(node)
         self._is_atomic = False
         self._variables.update(dict.fromkeys(self._locked_names() - queries, Origin.UNLOCKED))
+        self._variables.update({name: Origin.OF_UNLOCKED for name, origin in self._variables.items() if origin is Origin.OF_LOCKED})
 
     def _locked_names(self) -> Set[str]:
         return {name for name, origin in self._variables.items() if origin is Origin.LOCKED}
@@ -195,7 +210,7 @@ class _Reader(ast.NodeVisitor):
         return self._variables.get(node.id, Origin.UNKNOWN)
 
     def visit_Subscript(self, node: ast.Subscript) -> Origin:
-        return self._highest([node.value])
+        return _combined(self._highest([node.value]), [self._highest([node.slice])])
 
     def visit_BinOp(self, node: ast.expr) -> Origin:
         operands = []
@@ -208,33 +223,34 @@ class _Reader(ast.NodeVisitor):
         return self._highest(node.values)
 
     def visit_IfExp(self, node: ast.IfExp) -> Origin:
-        return self._highest([node.body, node.orelse])
+        return _combined(self._highest([node.body, node.orelse]), [self._highest([node.test])])
 
     def visit_ListComp(self, node: Union[ast.ListComp, ast.SetComp, ast.GeneratorExp, ast.DictComp]) -> Origin:
         outside = dict(self._variables)
         for generator in node.generators:
             self._assign(generator.target, self._highest([generator.iter]))
             self._highest(generator.ifs)
+        self._search.loops.append(node)
         origin = self._highest([node.value if isinstance(node, ast.DictComp) else node.elt])
+        self._search.loops.pop()
         self._variables = outside
         return origin
 
     visit_SetComp = visit_GeneratorExp = visit_DictComp = visit_ListComp
 
     def visit_Attribute(self, node: ast.Attribute) -> Origin:
-        """A model's attribute may be a manager. That of a locked row may be a related row, which the lock does not cover."""
-        owner = self._highest([node.value])
-        if node.attr == "object_list":  # of a Paginator's page
-            return owner
-        is_read = owner in (Origin.MODEL, Origin.LOCKED) or (owner is Origin.UNKNOWN and node.attr in _MANAGERS)
-        return Origin.UNLOCKED if is_read else owner
+        return _attribute(self._highest([node.value]), node.attr)
 
     def visit_Call(self, node: ast.Call) -> Origin:
         if _last_name(node.func) == "map" and len(node.args) > 1:
             return self.visit_Call(ast.copy_location(ast.Call(node.args[0], node.args[1:], []), node))
         arguments = [self._highest([argument]) for argument in node.args]
         keywords = {keyword.arg or "": self._highest([keyword.value]) for keyword in node.keywords}
-        name, callee = _last_name(node.func), self._resolved(node.func)
+        name, callee, given = _last_name(node.func), self._resolved(node.func), [*arguments, *keywords.values()]
+        if name in ("Subquery", "Exists") or any(_last_name(getattr(one.value, "func", one.value)) == "OuterRef" for one in node.keywords):
+            return Origin.PRIVATE  # the database evaluates it
+        if name == "getattr" and arguments and arguments[0] is Origin.UNLOCKED:
+            return Origin.OF_UNLOCKED
         if name == "get_model":
             return Origin.PRIVATE if model_asked_for(node).lower() in self._search.new_models else Origin.MODEL
         if isinstance(node.func, ast.Name) and name in self._nested:
@@ -244,20 +260,25 @@ class _Reader(ast.NodeVisitor):
         if self._is_of_project(callee) and (definition := _definition_of(callee, self._search)):
             return _Reader(self._search, callee, self._is_atomic).read(definition, arguments, keywords)
         if name.endswith("Paginator"):
-            return max([*arguments, *keywords.values()], default=Origin.UNKNOWN)
+            return max(given, default=Origin.UNKNOWN)
         if isinstance(node.func, ast.Attribute) and callee is None and name != "through":
             return self._method(node, node.func, arguments, keywords)
         is_class = name[:1].isupper() or name == "through"
         if is_class or self._highest([node.func]) in (Origin.MODEL, Origin.PRIVATE):
-            return Origin.REBUILT if Origin.UNLOCKED in (keywords.get("pk"), keywords.get("id")) else Origin.PRIVATE
-        return max(arguments, default=Origin.UNKNOWN)  # as list() and enumerate() pass their items on
+            return Origin.REBUILT if any(keywords.get(key) in _MAY_BE_UNLOCKED for key in _KEYS) else _combined(Origin.PRIVATE, given)
+        return _combined(max(arguments, default=Origin.UNKNOWN), given)  # as list() and enumerate() pass their items on
 
     def _method(self, call: ast.Call, method: ast.Attribute, arguments: List[Origin], keywords: Dict[str, Origin]) -> Origin:
         name, owner = method.attr, self._highest([method.value])
-        if name == "save" and self._saved_by(call, method.value) is Origin.UNLOCKED:
+        if name == "save" and self._saved_by(call, method.value) in _MAY_BE_UNLOCKED:
             self._report(call, name)
-        elif name == "bulk_update" and (arguments[0] if arguments else keywords.get("objs")) in (Origin.REBUILT, Origin.UNLOCKED):
+        elif name == "bulk_update" and (arguments[0] if arguments else keywords.get("objs")) in (Origin.REBUILT, *_MAY_BE_UNLOCKED):
             self._report(call, name)
+        elif name == "update" and owner in (Origin.LOCKED, Origin.UNLOCKED) and not arguments:
+            if self._stores_outdated_values(call, _conditions(method.value)):
+                self._report(call, name)
+        elif name == "update":  # of a dictionary
+            self._collect(method.value, _combined(Origin.UNKNOWN, [*arguments, *keywords.values()]))
         elif name in _COLLECTING and arguments:
             self._collect(method.value, arguments[-1])
         elif name == "refresh_from_db" and "from_queryset" in keywords:
@@ -266,7 +287,24 @@ class _Reader(ast.NodeVisitor):
             return Origin.PRIVATE
         if name == "select_for_update":
             return Origin.LOCKED
-        return Origin.UNLOCKED if owner in (Origin.UNKNOWN, Origin.MODEL) and name in _QUERIES else owner
+        is_related = isinstance(method.value, ast.Attribute) and owner in _MAY_BE_UNLOCKED
+        if name in _QUERIES and (is_related or owner in (Origin.UNKNOWN, Origin.MODEL)):
+            return Origin.UNLOCKED
+        if name in _VALUES and owner is Origin.UNLOCKED and not _names_only_keys(call):
+            return Origin.OF_UNLOCKED
+        return _combined(owner, [*arguments, *keywords.values()])
+
+    def _stores_outdated_values(self, update: ast.Call, conditions: Dict[str, ast.expr]) -> bool:
+        """A filter for the value that was read makes the update() skip a row that has changed since."""
+        keys = [self._highest([conditions[key]]) for key in _KEYS if key in conditions]
+        if not (keys or self._search.loops) or Origin.OF_LOCKED in keys or Origin.LOCKED in keys:
+            return False
+        if any(self._highest([conditions.get(keyword.arg or "")]) in _OUTDATED for keyword in update.keywords):
+            return False
+        self._compared = {ast.dump(value) for value in conditions.values() if self._highest([value]) in _OUTDATED}
+        origins = [self._highest([keyword.value]) for keyword in update.keywords]
+        self._compared = set()
+        return any(origin in _OUTDATED for origin in origins)
 
     def _saved_by(self, call: ast.Call, owner: ast.expr) -> Origin:
         """With positional arguments, it saves something else, such as an image. But ``row.file.save(name, content)`` saves the row too."""
@@ -295,7 +333,27 @@ class _Reader(ast.NodeVisitor):
         if not inspect.isfunction(callee):
             return False
         package, own_package = (str(function.__module__).partition(".")[0] for function in (callee, self._function))
-        return package == own_package or not callee.__code__.co_filename.startswith(_LIBRARIES)
+        return package == own_package or not is_in_library(callee.__code__.co_filename)
+
+
+def _attribute(owner: Origin, name: str) -> Origin:
+    """A model's attribute may be a manager."""
+    if name == "object_list":  # of a Paginator's page
+        return owner
+    if owner is Origin.MODEL or (owner in (Origin.UNKNOWN, Origin.COMPUTED) and name in _MANAGERS):
+        return Origin.UNLOCKED
+    if owner is Origin.LOCKED:
+        return Origin.OF_LOCKED
+    return Origin.OF_UNLOCKED if owner is Origin.UNLOCKED and name not in (*_KEYS, *_MANAGERS, "through") else owner
+
+
+def _combined(origin: Origin, inputs: Iterable[Origin]) -> Origin:
+    """Of a value that also depends on these inputs, without containing them."""
+    return max(origin, Origin.COMPUTED) if any(one in _OUTDATED for one in inputs) else origin
+
+
+def _names_only_keys(call: ast.Call) -> bool:
+    return bool(call.args) and all(getattr(argument, "value", None) in _KEYS for argument in call.args)
 
 
 def _last_name(node: ast.expr) -> str:
@@ -325,16 +383,17 @@ def _locks_related_rows(query: ast.expr) -> bool:
     return [getattr(item, "value", None) for limit in limits for item in getattr(limit, "elts", ())] != ["self"]
 
 
-def _definition_of(function: Any, search: _Search) -> Optional[_Definition]:
-    """None without source. It is taken from the whole file, because the lines of a lambda cannot be parsed alone."""
+def _definition_of(function: Any, search: _Search) -> Optional[Definition]:
     code = getattr(function, "__code__", None)
-    if code is not None and code not in search.definitions:
-        tree = ast.parse("".join(linecache.getlines(code.co_filename, function.__globals__)))
-        definitions = (node for node in ast.walk(tree) if isinstance(node, (ast.FunctionDef, ast.Lambda)))
-        search.definitions[code] = next((node for node in definitions if _first_line(node) == code.co_firstlineno), None)
-    return search.definitions.get(code)
+    if code not in search.definitions:
+        search.definitions[code] = definition_of(function)
+    return search.definitions[code]
 
 
-def _first_line(definition: _Definition) -> int:
-    decorators = definition.decorator_list if isinstance(definition, ast.FunctionDef) else []
-    return decorators[0].lineno if decorators else definition.lineno
+def _conditions(query: ast.expr) -> Dict[str, ast.expr]:
+    """By field: the values that the filter() calls in a chain require."""
+    found: Dict[str, ast.expr] = {}
+    while isinstance(query, ast.Call) and isinstance(query.func, ast.Attribute):
+        found.update((keyword.arg, keyword.value) for keyword in query.keywords if keyword.arg and query.func.attr == "filter")
+        query = query.func.value
+    return found

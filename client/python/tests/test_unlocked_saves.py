@@ -1,4 +1,4 @@
-"""Which saves of a data migration are reported. Each example is the body of a function, whose reported lines end with "# lost"."""
+"""Which saves and updates of a data migration are reported. Each example is the body of a function, whose reported lines end with "# lost"."""
 
 import runpy
 import tempfile
@@ -101,6 +101,52 @@ class UnlockedSavesTest(unittest.TestCase):
             f"{start}order = model.objects.get()\nif is_new: order.save()  # lost",
             f"{start}is_new = True\nif is_new: order.save()  # lost",
         )
+
+    def test_update_with_values_of_an_unlocked_row(self):
+        loop, own = "for order in model.objects.all():\n  ", "model.objects.filter(pk=order.pk)"
+        self.check(
+            *(
+                f"{loop}{own}.update({values})  # lost"
+                for values in (
+                    "note=order.note.strip()",
+                    "note=f'{order.note}!'",
+                    "note=', '.join(order.tags)",
+                    "total=Decimal(order.cents) / 100",
+                    "state=STATES[order.kind]",
+                    "state=STATES.get(order.kind)",
+                    "state='paid' if order.total else 'open'",
+                    "count=order.lines.filter().count()",
+                    "**{name: getattr(order, name)}",
+                )
+            ),
+            f"{loop}note = clean(text=order.note)\n  rows = {own}\n  rows.update(note=note)  # lost",
+            f"{loop}changes = {{}}\n  changes.update(note=order.note)\n  {own}.update(**changes)  # lost",
+            f"{loop}Line.objects.filter(order=order).update(note=order.note)  # lost",
+            f"def fix(key, note): model.objects.filter(id=key).update(note=note)  # lost\n{loop}fix(order.id, order.note)",
+            "for key, note in model.objects.values_list('id', 'note').iterator(): model.objects.filter(id=key).update(note=note)  # lost",
+            "for order in model.objects.values(): model.objects.filter(id=order['id']).update(note=order['note'])  # lost",
+            f"order = model.objects.get()\n{own}.update(n=order.n + 1)  # lost",
+        )
+
+    def test_update_that_undoes_nothing(self):
+        loop, own = "for order in model.objects.all():\n  ", "model.objects.filter(pk=order.pk)"
+        locked = "for order in model.objects.select_for_update():\n  "
+        self.check(
+            f"{locked}{own}.update(note=order.note.strip(), year=order.day.year)",
+            f"{locked}{own}.update(total=sum(line.price for line in order.lines.all()))",
+            f"{loop}order = model.objects.select_for_update().get(pk=order.pk)\n  {own}.update(note=order.note)",
+            f"{loop}{own}.update(note=Trim('note'), n=F('n') + 1, code=uuid4(), number=f'A{{order.pk}}')",
+            f"{loop}{own}.update(total=Subquery(Line.objects.values('price')), n=Line.objects.filter(order=OuterRef('pk')).values('n'))",
+            f"{loop}model.objects.filter(pk=order.pk, note=order.note).update(note=order.note.strip())",
+            f"{loop}model.objects.filter(pk=order.pk, note=order.note).update(slug=slugify(order.note))",
+            f"owner = User.objects.get()\n{loop}{own}.update(owner=owner, payer_id=owner.id)",
+            f"{loop}order.data.update(note=order.note)",
+            "for key in model.objects.values_list('pk', flat=True): model.objects.filter(pk__in=[key]).update(code=str(key))",
+            "model.objects.update(currency=Shop.objects.get().currency)",
+        )
+        self.check("model.objects.filter(pk=row.pk).update(note=row.note.strip())", gets_row=True)
+        body = f"with transaction.atomic():\n  order = model.objects.select_for_update().get()\n{own}.update(n=order.n + 1)"
+        self.check(f"{body}  # lost", is_atomic=False)
 
     def test_a_long_expression_hides_nothing(self):
         self.check("text = " + " + ".join(["name"] * 300) + "\nmodel.objects.get().save()  # lost")
