@@ -77,6 +77,14 @@ class RegionsTest(RegionsCase):
         regions = get_json(f"{self.daemon.url}/v1/targets/{self.shop.target}")["target"]["regions"]
         self.assertEqual([region["voteRelease"] for region in regions], ["v2", "v2"])
 
+    def test_a_run_that_applies_everything_without_a_vote_advises_none(self):
+        self.deploy_v2("eu", "us")
+        self.stop_v1()
+        self.report("eu", "v2", ended=True)
+        said = self.migrate("eu", "v2")
+        self.assertEqual(self.shop.recorded(), list(V2), said)
+        self.assertNotIn("not voting", said)
+
     def test_a_run_that_waits_applies_what_becomes_ready(self):
         self.deploy_v2("eu", "us")
         names = {"SYZYGY_PARTY": "", "SYZYGY_REGION": "eu", "SYZYGY_RELEASE": "head"}

@@ -71,7 +71,10 @@ class Round(Migrate):
         view = regions.view_of(link, self.target_name)
         rollout = regions.checked_rollout(link, view, self.release, deployed)
         if rollout.obstacle:
+            was_pending = bool(self.planned)
             self._act_without_vote(view, deployed)
+            if was_pending and not self.planned:  # the earlier votes were enough, so there is nothing to advise
+                return False
         pending = [str(migration) for migration, _ in self.planned]
         waits = bool(pending) and not self.options["exits_when_pending"]
         may_be_schedule = rollout.obstacle and not deployed and not waits and has_voted(view, self.party)
