@@ -19,6 +19,7 @@ from .cursor import Cursor, Place
 from .report import Reporter
 
 BATCH_SECONDS = 0.02  # after which a batch starts no further row; a writer waits for that, the read and the commit
+SLOW_BATCH_ROWS, SLOW_BATCH_SECONDS = 5, 0.1  # slow rows share a transaction up to both limits, or each would pay for its own
 BATCH_ROWS_MAX = 250  # limits the time of the read
 WINDOW_ROWS = 2000
 
@@ -76,7 +77,7 @@ class Loop:
             if row is not None:
                 self._change(row)
             count += 1
-            if time.monotonic() - began >= BATCH_SECONDS:
+            if count >= fitting_rows(count, time.monotonic() - began):
                 break
         self._size = next_size(self._size, count, time.monotonic() - began)
         reached = self._after(place, candidates[count - 1]) if count else place
@@ -118,5 +119,10 @@ class Loop:
 
 def next_size(size: int, count: int, seconds: float) -> int:
     """How many rows to lock next, after a batch has tried to lock `size` rows, and finished `count` of them in that time."""
-    fitting = round(count * BATCH_SECONDS / max(seconds, 1e-6))
-    return max(1, min(fitting, 2 * size, BATCH_ROWS_MAX))
+    return max(1, min(round(fitting_rows(count, seconds)), 2 * size, BATCH_ROWS_MAX))
+
+
+def fitting_rows(count: int, seconds: float) -> float:
+    """How many rows fit into a batch, if `count` rows have taken that time."""
+    per_second = count / max(seconds, 1e-6)
+    return max(per_second * BATCH_SECONDS, min(per_second * SLOW_BATCH_SECONDS, SLOW_BATCH_ROWS))
