@@ -5,6 +5,7 @@ import uuid
 from contextlib import contextmanager
 from typing import Any, Dict, Iterator, Optional
 
+from django.db.models import Model, Value
 from django.utils import timezone
 
 _NOW = {"postgresql": "statement_timestamp()", "sqlite": "(strftime('%Y-%m-%d %H:%M:%f', 'now'))"}
@@ -18,11 +19,45 @@ def per_row_sql(field: Any, default: Any, vendor: str) -> Optional[str]:
     return _UUID.get(vendor) if default is uuid.uuid4 and field.get_internal_type() == "UUIDField" else None
 
 
+def per_row_unique_sql(field: Any) -> Optional[str]:
+    """The expression with which PostgreSQL gives each existing row another value of the field's default, if it can."""
+    is_used = field.default is uuid.uuid4 and not field.primary_key and not _has_db_default(field)
+    return per_row_sql(field, field.default, "postgresql") if is_used else None
+
+
 def unique_default_sql(field: Any) -> Optional[str]:
-    """For a unique field: the expression with which PostgreSQL gives each existing row another value, if it can."""
-    return (
-        per_row_sql(field, field.default, "postgresql") if field.unique and not field.primary_key and field.default is uuid.uuid4 else None
-    )
+    """:func:`per_row_unique_sql`, if the field is unique."""
+    return per_row_unique_sql(field) if is_unique(field) else None
+
+
+def is_unique(field: Any) -> bool:
+    """The constraints of its model count only if the field is bound to one."""
+    options = getattr(getattr(field, "model", None), "_meta", None)
+    keys = [*options.unique_together, *(one.fields for one in options.total_unique_constraints)] if options else []
+    return bool(field.unique) or any(tuple(key) == (field.name,) for key in keys)
+
+
+def fills_with_one_value(field: Any) -> bool:
+    """Whether Django gives the same value to all rows when it adds the field, or to all NULLs when the field becomes required."""
+    if _has_db_default(field):
+        is_constant = isinstance(field.db_default, Value) or not hasattr(field.db_default, "resolve_expression")
+        return is_constant and getattr(field.db_default, "value", field.db_default) is not None
+    return field.default is not None if field.has_default() else bool(field.blank and field.empty_strings_allowed and not field.null)
+
+
+def with_keys_as_defaults(editor_class: Any) -> Any:
+    """Derives a schema editor for which a foreign key's default may return an instance.
+
+    The field would take that instance's key itself, but in a migration it knows only the historical model.
+    """
+
+    class Editor(editor_class):
+        @staticmethod
+        def _effective_default(field: Any) -> Any:
+            value = editor_class._effective_default(field)
+            return getattr(value, field.target_field.attname) if field.is_relation and isinstance(value, Model) else value
+
+    return Editor
 
 
 def set_default(editor: Any, model: Any, field: Any, default: Any) -> None:

@@ -7,6 +7,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
 from .casts import without_truncation
+from .database_defaults import with_keys_as_defaults
 from .first_deployment import application_tables
 from .patching import replaced
 from .row_security import refusing_filtered_rows
@@ -35,10 +36,11 @@ def protecting_rows(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
         @contextmanager
         def _protected(self, migration: Any) -> Iterator[None]:
             with ExitStack() as stack:
+                editor = with_keys_as_defaults(self.connection.SchemaEditorClass)
+                stack.enter_context(
+                    replaced(self.connection, "SchemaEditorClass", without_truncation(editor) if Protecting.is_needed else editor)
+                )
                 if Protecting.is_needed:
-                    stack.enter_context(
-                        replaced(self.connection, "SchemaEditorClass", without_truncation(self.connection.SchemaEditorClass))
-                    )
                     stack.enter_context(refusing_filtered_rows(migration, self.connection))
                 yield
 

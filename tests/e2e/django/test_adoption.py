@@ -43,6 +43,8 @@ class AdoptionTest(DeveloperCase):
         return said
 
     def assert_fill_ships(self):
+        self.assertIn("misses old code's later inserts", self.manage("check"))
+        self.fill.write_text(self.fill.read_text() + "# syzygy:ignore-file missed-writes because later orders need no key\n")
         self.assertIn("no issues", self.manage("check"))
         self.manage("syzygylint", "--unapplied", "--no-cache")
         self.manage("migrate", "--pre-deploy")

@@ -11,6 +11,7 @@ import django
 
 from ..support.processes import wait_until
 from .forked import ForkedProcess
+from .shop import INITIAL
 from .staged import REMOVE, STAGES, StagedTest
 
 MODELS = "from django.db.models import *\nclass Order(Model):\n"
@@ -311,6 +312,65 @@ class WritingTest(OnlineTest):
         self.assert_nothing_is_left()
         self.manage("migrate", "shop", "0002")
         self.assertEqual(self.shop.query(f"SELECT note, size {first}"), [("7", 14), ("2", 4), ("3", 6)])
+
+    def test_notes_and_steps_offer_only_flags_that_the_command_accepts(self):
+        said = self.converted('migrations.AlterField("Order", "note", models.TextField(default="none", db_index=True))')
+        steps = (self.directory / "0002_change.steps.sql").read_text()
+        self.assertNotRegex(said + steps, r"[^=]--(stage|allow-)")
+        self.assertNotIn("replaces the NULLs", self.manage("syzygysplit", "shop.0002", re.search(r"pass (--flag=\S+)", said)[1]))
+
+    def test_a_post_deploy_migration_is_promised_no_earlier_fill(self):
+        required = 'migrations.AlterField("Order", "note", models.TextField(default="none"))'
+        said = self.converted(f'{required}, migrations.AlterUniqueTogether("Order", {{("id", "note")}})')
+        self.assertIn("new code can read None", said)
+        self.assertNotIn("before the deployment", said + (self.directory / "0002_change.steps.sql").read_text())
+
+    def test_a_correction_in_sql_is_asked_about_in_spite_of_its_stage(self):
+        self.shop.step("0002_change", 'migrations.RunSQL("UPDATE shop_order SET note = lower(note)", "")', "0001_initial")
+        said = self.manage("syzygysplit", "shop.0002", code=65)
+        self.assertNotIn("both", said)
+        self.assertIn("which Django lacks", self.manage("syzygysplit", "shop.0002", "--flag=--stage=both", code=65))
+        self.assertIn("ignore-file missed-writes", self.manage("syzygysplit", "shop.0002", "--stage", "pre_deploy"))
+        self.assertRegex(self.manage("syzygylint", "--no-cache", "--unapplied", code=1), r"error: .*\[missed-writes\]")
+        self.assertRegex(self.manage("syzygylint", "--no-cache"), r"warning: .*\[missed-writes\]")
+        for command in (["check"], ["migrate", "--pre-deploy"]):
+            self.assertIn("misses old code's later inserts", self.manage(*command))
+        self.assertNotIn("misses", self.manage("check"))
+
+    def test_the_findings_of_one_operation_share_their_advice(self):
+        self.shop.step("0002_change", 'migrations.AlterField("Order", "note", models.TextField(unique=True))', "0001_initial")
+        said = self.manage("syzygylint", "--no-cache", "--unapplied", code=1)
+        self.assertEqual([said.count(text) for text in ("[late-unique]", "instead:", "syzygysplit", "[unique-scan]")], [1, 1, 1, 1])
+
+    def test_a_new_required_field_is_told_to_be_written_again(self):
+        self.shop.step("0002_change", 'migrations.AddField("Order", "size", models.IntegerField(default=1))', "0001_initial")
+        for said in (self.manage("syzygylint", "--no-cache", code=1), self.manage("check", code=1)):
+            self.assertIn("write it again", said)
+            self.assertNotRegex(said, r"(?m)why: $")
+
+    def test_the_default_of_a_foreign_key_may_return_an_instance(self):
+        first = "default=lambda: __import__('shop.models').models.Order.objects.get(id=2)"
+        self.models("note = TextField(null=True, unique=True)")
+        self.shop.step("0001_initial", INITIAL.replace("null=True", "null=True, unique=True"))
+        self.execute("ALTER TABLE shop_order ADD UNIQUE (note)")
+        add = 'migrations.AddField("Order", "{}", models.ForeignKey("Order", models.CASCADE, related_name="+", null=True, {}))'
+        self.converted(add.format("by_note", f"{first}, to_field='note'"))
+        self.shop.step("0003_plain", add.format("by_id", first), "0002_change")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT DISTINCT by_note_id, by_id_id FROM shop_order"), [("2", 2)])
+
+    def test_steps_of_an_earlier_version_give_each_row_its_own_value(self):
+        optional = 'migrations.AddField("Order", "code", models.UUIDField(null=True, unique=True))'
+        required = 'migrations.AlterField("Order", "code", models.UUIDField(default=__import__("uuid").uuid4, unique=True))'
+        self.shop.step("0002_optional", optional, "0001_initial")
+        self.shop.step("0003_required", required, "0002_optional")
+        earlier = "import syzygy_client.online.django_sql as sql\nsql.unique_default_sql = sql._repeats_value = lambda field: False\n"
+        self.shop.write("shop/models.py", earlier)
+        self.manage("syzygysplit", "shop.0003")
+        self.assertIn("syzygy_default_", (self.directory / "0003_required.steps.sql").read_text())
+        self.shop.write("shop/models.py", "")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT count(DISTINCT code) FROM shop_order"), [(3000,)])
 
     def test_a_move_to_another_model_is_told_to_take_three_releases(self):
         fields = '[("order", models.OneToOneField("Order", models.CASCADE, primary_key=True)), ("text", models.TextField(null=True))]'

@@ -23,7 +23,7 @@ _FOREIGN_KEY = (
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (ForEachRow, atomic = False), switch reads to the new field, then remove the old one."
 BATCHES = "In a migration with atomic = False, use ForEachRow from syzygy_client.operations, or RunPython with a loop that calls update() for a few thousand rows at a time. Keep the stage; each batch commits separately."
-LOCK_OTHER_ROWS = "ForEachRow locks only the row that it passes. Read any other row with select_for_update(), or change it with update()."
+LOCK_OTHER_ROWS = "ForEachRow locks only the row that it passes. Read any other row with select_for_update(), or let the database compute its new values, with update() and F()."
 _LOCK_ROWS = """\
 1. If SQL can compute a new field from its row, one release is enough on PostgreSQL: put AddField, a RunSQL with the UPDATE, and any \
 RemoveField into one migration, and run manage.py syzygysplit for it. Triggers then also cover old code's writes.
@@ -134,6 +134,7 @@ OWN: Dict[str, Rule] = {
     "python-arguments": Rule("quality", "note", "Django passes them by position, but readers expect the usual names.", "def forwards(apps, schema_editor):"),
     "no-way-back": Rule("loses data", "warning", "The migration cannot be reverted.", "reverse_code=RunPython.noop, or reverse_sql=RunSQL.noop, states that nothing needs undoing."),
     "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
+    "stage-ambiguous": Rule("cannot work", "error", "migrate --pre-deploy must know whether to run the migration before or after the deployment.", ""),
     "stage-order": Rule("cannot work", "error", "migrate --pre-deploy refuses such a release.", ""),
     "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Review the operation manually."),
     "bad-ignore": Rule("cannot work", "error", "A suppression without a reason has no effect.", "# syzygy:ignore RULE because …"),
@@ -145,6 +146,8 @@ LOSSES: Dict[str, Rule] = {
     "stale-copy": Rule("loses data", "error", "Old code keeps writing to the source until the deployment is over.", ""),
     "copy-loses-writes": Rule("loses data", "error", "New code runs before a post-deploy copy does.", ""),
     "unexplained-drop": Rule("loses data", "error", "A drop passes only if nothing may copy its values or take their place.", ""),
+    "missed-writes": Rule("loses data", "error", "Old code keeps writing until the deployment is over, and nothing passes those writes on. Neither a stage nor a second run answers this.", ""),
+    "shared-default": Rule("cannot work", "error", "Django computes a default once, and stores that value in all rows.", ""),
     "late-unique": Rule("breaks new code", "error", "bulk_create() with update_conflicts or ignore_conflicts needs the key.", ""),
 }  # fmt: skip
 

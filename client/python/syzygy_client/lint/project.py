@@ -24,10 +24,11 @@ from ..online.steps_file import load as load_steps
 from ..rows.form import is_loop, why_malformed
 from ..run_python import Finding as CodeFinding
 from ..run_python import look_at, look_at_saves
+from ..stages.checks import applied_in
 from ..stages.config import enabled, is_third_party
 from ..stages.findings import review_in
-from ..stages.inference import Inference, Origin
-from ..stages.losses import Loss, of_release, of_unknown_releases
+from ..stages.inference import Inference, Origin, regenerating
+from ..stages.losses import LATE_KEY, MISSED, SHARED_DEFAULT, Loss, of_each_fill, of_release, of_unknown_releases
 from ..stages.order import misordered, order_advice
 from ..stages.verdict import Kind
 from ..tenants.backend import for_all_schemas
@@ -114,6 +115,8 @@ class Project:
         for ignore in (answer for _, answer in losses if answer):
             ignore.used = True
         self._ignore(report, wanted)
+        asked = {(".".join(loss.key), loss.operation, rule) for loss, _ in losses for rule in _rules_replaced_by(loss)}
+        report.findings = [one for one in report.findings if (one.migration, one.operation, one.rule) not in asked]
         for loss, answer in losses:
             self._add_loss(report, loss, answer)
         strict = self.options.get("warnings_as_errors")
@@ -122,6 +125,7 @@ class Project:
             if finding.severity == "warning" and strict is not None and (not strict or finding.rule in strictly):
                 finding.severity = "error"
         report.findings = [finding for finding in report.findings if finding.severity != "off"]
+        self._unify_advice(report, {(".".join(loss.key), loss.operation) for loss, _ in losses if loss.needs_only_steps})
         report.put_in_order({".".join(key): number for number, key in enumerate(plan)})
         return report
 
@@ -284,6 +288,8 @@ class Project:
             by_hand = any(at == operation and isinstance(it, RunSQL) for at, it in flat(self.loader.graph.nodes[key].operations))
             if (one["rule"] == "stage-ambiguous" and ambiguous) or (not by_hand and _written_by_django(one, parts)):
                 continue
+            if one["rule"] == MISSED:  # only this package knows the release and the steps
+                continue
             if one["rule"] == "late-addition" and self._decided(key):  # as with the rule "stage", a declared stage is accepted
                 continue
             if statement.anew and one["rule"] in ("new-foreign-key", "foreign-key-scan"):
@@ -329,12 +335,32 @@ class Project:
             return f"{self._stale[key].hint()}." if key in self._stale else f"Run manage.py syzygysplit {migration}."
         if rule == "backfill-marker":
             return f"{backfill_advice(migration, self.connection)} For a small table, remove the comment."
-        can_convert = supports_steps(self.connection) and not (
-            is_third_party(key[0]) or obstacle(migration) or getattr(migration, "steps", "")
-        )
-        if can_convert and rule in WITH_STEPS:
-            return f"Run manage.py syzygysplit {migration}, which writes online steps. Without them: {by_hand}"
-        return by_hand
+        if rule in WITH_STEPS and self._can_convert(migration):
+            return f"{_splitting(migration)} Without them: {by_hand}"
+        if self.inference is None:
+            return by_hand
+        by_hand = re.sub(r"Stage\.(\w+_DEPLOY)", lambda stage: f'"{stage[1].lower()}"', by_hand)  # only django-syzygy needs the import
+        cause = self.inference.verdict(key).rule if rule == "stage-ambiguous" else rule
+        return regenerating(migration, cause) + by_hand
+
+    def _can_convert(self, migration: Any) -> bool:
+        is_fixed = is_third_party(migration.app_label) or obstacle(migration) or getattr(migration, "steps", "")
+        return supports_steps(self.connection) and not is_fixed
+
+    def _unify_advice(self, report: Report, lacking_steps: Set[Tuple[str, int]]) -> None:
+        """Gives the findings of an operation one piece of advice, if following that one settles or changes the others."""
+        operations: Dict[Tuple[str, int], List[Finding]] = {}
+        for one in (one for one in report.shown() if one.operation >= 0):
+            operations.setdefault((one.migration, one.operation), []).append(one)
+        for place, findings in operations.items():
+            app, _, name = place[0].partition(".")
+            migration, locks = self.loader.graph.nodes[app, name], [one for one in findings if one.group in LOCK_GROUPS and one.sql]
+            settled = locks + [one for one in findings if one.rule == SHARED_DEFAULT and place in lacking_steps]
+            advice = next((one.safe for one in findings if one.rule == MISSED or regenerating(migration, one.rule)), "")
+            if not advice and len(settled) > 1 and any(one.rule in WITH_STEPS for one in locks) and self._can_convert(migration):
+                advice = _splitting(migration)
+            for one in settled if advice else ():
+                one.safe = advice
 
     def _look_at_python(self, report: Report, key: Key, written: Written) -> None:
         migration, source = self.loader.graph.nodes[key], self.source(key)
@@ -414,9 +440,17 @@ class Project:
         if self.inference is None:
             return []
         wanted = self._without_squashes(wanted)
-        return of_release(self.inference, wanted) if self._is_release else of_unknown_releases(self.inference, wanted)
+        if self._is_release:
+            return of_release(self.inference, wanted)
+        return [*of_unknown_releases(self.inference, wanted), *of_each_fill(self.inference, wanted)]
+
+    @cached_property
+    def _is_first_deployment(self) -> bool:
+        return bool(self.options.get("unapplied_migrations")) and not applied_in(self.connection)
 
     def _add_loss(self, report: Report, loss: Loss, answer: Optional[Ignore]) -> None:
+        if loss.is_covered or (loss.rule in (MISSED, SHARED_DEFAULT) and self._is_first_deployment):
+            return
         is_new = self._is_release or self.source(loss.key).ships_with
         finding = self._add(
             report, loss.key, loss.rule, loss.why, loss.operation, LOSSES[loss.rule]._replace(severity="error" if is_new else "warning")
@@ -497,6 +531,15 @@ def _released_wording(message: str) -> str:
     for current, released in _REWORDED:
         message = re.sub(current, released, message)
     return message
+
+
+def _splitting(migration: Any) -> str:
+    return f"Run manage.py syzygysplit {migration}, which writes online steps."
+
+
+def _rules_replaced_by(loss: Loss) -> Tuple[str, ...]:
+    """The program reports the same harm under these rules, with other advice."""
+    return (LATE_KEY,) if loss.rule == LATE_KEY else loss.also_answered_by
 
 
 def _avoided_by(steps: Optional[StepsFile], finding: Dict[str, Any], stage: str) -> bool:

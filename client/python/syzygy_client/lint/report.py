@@ -5,7 +5,8 @@ import json
 import re
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from itertools import groupby
+from typing import Any, Callable, Dict, Iterable, List, Optional, Set, Tuple
 from urllib.parse import quote
 from xml.sax.saxutils import escape
 
@@ -132,19 +133,25 @@ def summary(report: Report) -> str:
 
 
 def _text(report: Report, told: List[Finding]) -> str:
+    """The findings at one place share their excerpt and their advice."""
     out: List[str] = []
     explained: Set[Tuple[str, str]] = set()
-    for one in told:
-        out.append(f"{one.place()}: {one.severity}: {one.message} [{one.rule}]")
-        if one.text:
-            out.append(f"  {one.line} | {one.text.strip()[:200]}")
-        if one.sql:
-            out.append(_block("sql", one.sql if len(one.sql) < 400 else one.sql[:400] + "…"))
-        if (one.file, one.rule) not in explained:
-            explained.add((one.file, one.rule))
-            out.append(_block("why", one.why))
-        out += [_block("instead", one.safe), ""]
+    for _, findings in groupby(told, lambda one: (one.migration, one.operation, one.place())):
+        group = list(findings)
+        out += (f"{one.place()}: {one.severity}: {one.message} [{one.rule}]" for one in group)
+        if group[0].text:
+            out.append(f"  {group[0].line} | {group[0].text.strip()[:200]}")
+        out += (_block("sql", sql if len(sql) < 400 else sql[:400] + "…") for sql in _distinct(one.sql for one in group))
+        out += (_block("why", why) for why in _distinct(one.why for one in group if (one.file, one.rule) not in explained))
+        explained.update((one.file, one.rule) for one in group)
+        if advice := _distinct(one.safe for one in group):
+            out.append(_block("instead", "\n".join(advice)))
+        out.append("")
     return "\n".join([*out, *(f"assumed: {one}" for one in report.assumptions), summary(report), ""])
+
+
+def _distinct(texts: Iterable[str]) -> List[str]:
+    return list(dict.fromkeys(filter(None, texts)))
 
 
 def _block(label: str, text: str) -> str:

@@ -21,6 +21,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 
 from .. import __version__, patching
+from ..database_defaults import with_keys_as_defaults
 
 Key = Tuple[str, str]
 BEFORE: Key = ("", "before")  # the tables that exist before the first linted migration
@@ -269,7 +270,7 @@ def collecting_editor(connection: Any) -> Any:
     if connection.vendor == "postgresql":
         connection.__dict__.setdefault("pg_version", SERVER_VERSION)  # which Django would ask the server for
 
-    class Editor(connection.SchemaEditorClass):
+    class Editor(with_keys_as_defaults(connection.SchemaEditorClass)):  # type: ignore[misc]
         def __init__(self) -> None:
             super().__init__(connection, collect_sql=True, atomic=False)
             self.deferred_sql: List[Any] = []

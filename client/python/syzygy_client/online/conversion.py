@@ -10,8 +10,6 @@ from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 from django.db import DatabaseError, migrations, transaction
 from django.db.migrations.autodetector import MigrationAutodetector
 from django.db.migrations.loader import MigrationLoader
-from django.db.migrations.operations.fields import FieldOperation
-from django.db.migrations.operations.models import IndexOperation, ModelOperation
 from django.db.migrations.state import ProjectState
 from django.db.migrations.writer import MigrationWriter
 
@@ -24,7 +22,8 @@ from ..stages.checks import applied_in, objections
 from ..stages.config import ENABLED, Key, enabled
 from ..stages.footprints import footprint
 from ..stages.halves import can_bridge
-from ..stages.inference import GENERATED, QUESTION, Inference, keeping_names
+from ..stages.inference import GENERATED, QUESTION, Inference, is_generatable, keeping_names
+from ..stages.losses import SHARED_DEFAULT, losses
 from ..stages.operations import advance
 from ..stages.reviewer import Reviewer
 from ..stages.verdict import Kind, Verdict
@@ -50,7 +49,7 @@ class Conversion:
         self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
         self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags, command)
         self._program = program
-        self._copies_back = any(flag.startswith("--reverse") for flag in flags)  # its trigger lasts from one stage to the other
+        self._has_trigger = any(flag.startswith(("--reverse", "--fill")) for flag in flags)  # which lasts from one stage to the other
         self._later = set(loader.graph.backwards_plan(key)) - {key}
         self._path = source_path(self._migration)
         self._finished_by: str = getattr(self._migration, "finished_by", "")
@@ -60,6 +59,9 @@ class Conversion:
         """`answer` is the stage that the user chose, if any. `inspects`: read the database's own triggers and indexes."""
         if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
             raise Refused("that database has applied it, so its tables are no longer those that the steps will find")
+        for loss in losses(self._inference, {self._key}):
+            if loss.rule == SHARED_DEFAULT and not loss.needs_only_steps:
+                raise Refused(f"it {loss.why}.\nhint: {loss.hint()}")
         state = self._state_before()
         if marked_operations(self._migration):
             planned = self._plan_backfill(answer)
@@ -146,7 +148,7 @@ class Conversion:
             renames = []
         if self._finished_by and hasattr(self._migration, GENERATED) and renames:
             return planner.within(PRE_DEPLOY, renames)
-        if not (self._finished_by or renames or self._copies_back):
+        if not (self._finished_by or renames or self._has_trigger):
             if verdict.kind is not Kind.AMBIGUOUS and answer in ("", _STAGES[verdict.kind]):
                 return planner.within(_STAGES[verdict.kind])
             needed = {_STAGES[one.kind] for _, one in of_operations if one.rule and one.kind is not Kind.AMBIGUOUS}
@@ -181,9 +183,7 @@ class Conversion:
 
     def _reordering(self) -> str:
         """makemigrations can write only schema operations again, so a migration with any other must not be deleted."""
-        affected = [self._inference.graph.nodes[key] for key in (self._key, *self._later)]
-        operations = [one for migration in affected for one in migration.operations]
-        if all(isinstance(one, (FieldOperation, IndexOperation, ModelOperation)) for one in operations):
+        if all(is_generatable(self._inference.graph.nodes[key]) for key in (self._key, *self._later)):
             return "If none is deployed, delete this migration and those that depend on it, and rerun makemigrations"
         return (
             "If none is deployed, move the migrations that depend on this one out of the project, and rerun this command. Then put them "

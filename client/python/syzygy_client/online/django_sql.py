@@ -9,7 +9,7 @@ from django.db.backends.utils import names_digest, strip_quotes
 from django.db.migrations.state import ProjectState
 
 from ..casts import without_truncation
-from ..database_defaults import unique_default_sql
+from ..database_defaults import fills_with_one_value, is_unique, unique_default_sql
 from ..lint.sql import collecting_editor
 from ..patching import replaced
 from ..stages.footprints import Footprint, footprint
@@ -22,6 +22,10 @@ _DROP_INDEX = re.compile(r'^DROP INDEX IF EXISTS ("[^"]+")')
 _SET_CONSTRAINTS = re.compile(r"^SET CONSTRAINTS \S+ IMMEDIATE; |; SET CONSTRAINTS \S+ IMMEDIATE(?=;$)")
 
 
+class _Expression(str):
+    """SQL in the place of a default's value."""
+
+
 @dataclass
 class OperationSql:
     operation: Any
@@ -30,6 +34,8 @@ class OperationSql:
     late: List[str] = field(default_factory=list)  # Django runs these after all operations
     needless: List[str] = field(default_factory=list)  # among `now`: they drop a foreign key and add it again, which reads every row
     down: Optional[List[str]] = None
+    required: List[str] = field(default_factory=list)  # the fields that become NOT NULL, each as "model.field"
+    repeated: List[str] = field(default_factory=list)  # the new unique fields in which all rows get one value
 
 
 def as_written(parts: Sequence[OperationSql]) -> List[str]:
@@ -105,6 +111,7 @@ class DjangoSql:
                 operation.state_forwards(app, state)
                 operation.database_forwards(app, editor, old, state)
                 part.now, part.needless = editor.take()
+                part.required, part.repeated, editor.required, editor.repeated = editor.required, editor.repeated, [], []
                 part.down = None if self._calls_defaults else self._down(app, operation, old, state)
                 for statement in editor.deferred_sql:
                     owners.setdefault(id(statement), (statement, part))
@@ -150,6 +157,8 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
         def __init__(self) -> None:
             super().__init__()
             self._needless: List[str] = []
+            self.required: List[str] = []
+            self.repeated: List[str] = []
 
         def take(self) -> Any:
             """The statements since the last call, and the needless ones among them."""
@@ -160,21 +169,29 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
 
         def effective_default(self, field: Any) -> Any:
             """The result of a callable belongs to the time and the environment of the migration, and may be a secret."""
+            if per_row := unique_default_sql(field):
+                expression = _Expression(per_row)
+                owner.placeholder(self, field, lambda: expression)  # steps of earlier versions have the placeholder here
+                return expression
             value = super().effective_default
             is_automatic = getattr(field, "auto_now", False) or getattr(field, "auto_now_add", False)
             is_computed = callable(field.default) if field.has_default() else is_automatic
             return owner.placeholder(self, field, lambda: value(field)) if is_computed else value(field)
 
+        def _literal(self, value: Any) -> str:
+            return str(value if isinstance(value, _Expression) else super()._literal(value))
+
         def add_field(self, model: Any, field: Any) -> None:
-            """Django would give every row the same UUID."""
-            first = len(self.collected_sql)
             super().add_field(model, field)
-            if per_row := unique_default_sql(field):
-                self.collected_sql[first] = re.sub(rf"'{PLACEHOLDER}\w+'", per_row, self.collected_sql[first])
+            self.repeated += [f"{model._meta.model_name}.{field.name}"] * _repeats_value(field)
 
         def alter_field(self, model: Any, old_field: Any, new_field: Any, strict: bool = False) -> None:
             first, self.points_elsewhere = len(self.collected_sql), False
             super().alter_field(model, old_field, new_field, strict)
+            if old_field.null and not new_field.null and not new_field.many_to_many:
+                self.required.append(f"{model._meta.model_name}.{new_field.name}")
+            if _repeats_value(new_field):  # without Django's fill, a remaining NULL stops the steps
+                self.collected_sql[first:] = [sql for sql in self.collected_sql[first:] if not sql.startswith("UPDATE ")]
             statements = self.collected_sql[first:]
             drops = [sql for sql in statements if sql.startswith("SET CONSTRAINTS ")]
             adds = [sql for sql in statements if re.match(r"ALTER TABLE \S+ ADD CONSTRAINT \S+ FOREIGN KEY ", sql)]
@@ -223,6 +240,10 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
             owner.names.setdefault(name, AssumedName(name, model._meta.db_table, columns, kind, declared))
 
     return Editor
+
+
+def _repeats_value(field: Any) -> bool:
+    return is_unique(field) and fills_with_one_value(field) and not unique_default_sql(field)
 
 
 def _action(field: Any) -> Any:

@@ -9,7 +9,7 @@ from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Sequence
 
 from ..lint.program import Failed, run, start, without_settings
 from ..rules import EXIT_PLAN
-from .messages import reworded
+from .messages import reworded, reworded_guards
 
 LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules
 _FORMAT = ["--format", "plain", "--dialect", "postgresql"]
@@ -109,4 +109,4 @@ def _directory(schema: str, files: Sequence[str]) -> Iterator[str]:
 
 def _read(directory: str, name: str) -> str:
     with open(os.path.join(directory, name), encoding="utf-8") as file:
-        return file.read()
+        return reworded_guards(file.read())

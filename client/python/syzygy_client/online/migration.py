@@ -112,7 +112,9 @@ class Online(migrations.Migration):
         Steps are skipped in the caller's transaction. Steps that only avoid locks are also skipped in a new database, and if ``migrate`` has
         rewritten the operations to keep a package's column or default.
         """
-        fills = any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in self.operations)
+        fills = any(
+            isinstance(one, (migrations.AddField, migrations.AlterField)) and unique_default_sql(one.field) for one in self.operations
+        )
         is_rewritten = [one for one in self.operations if not _is_appended(one)] != list(type(self).operations)
         is_useful = not self.finishes_itself if self.finished_by else fills or not (self.is_first_deployment or is_rewritten)
         can_run = connection.get_autocommit() or self.serves_both_releases

@@ -11,6 +11,7 @@ from django.db.migrations.state import ProjectState
 from ..forecast import is_plain_sql, uses_transaction
 from ..lint.sql import flat
 from ..plan import POST_DEPLOY, PRE_DEPLOY
+from ..stages.fields import null_note
 from ..stages.operations import model_of
 from ..statements import statements
 from ..table_locks import may_scan, table_locks
@@ -19,6 +20,7 @@ from .copies import copies_back
 from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, replaced_indexes, simplified
 from .engine import Engine, Lock, Refused, Split, SqlFile
 from .live import undeclared
+from .messages import notes_within
 from .migration import is_written_atomic
 from .names import mentions
 from .recipes import steps_of
@@ -84,6 +86,7 @@ class Planner:
         self._inspected = connection if inspects else None
         self._schema = ""
         self._has_one_stage = False  # which answers every question of the program
+        self._stage = ""  # if it has one stage
 
     def may_block(self) -> bool:
         """A quick test that needs no program. It is also true for some statements that are harmless."""
@@ -94,7 +97,7 @@ class Planner:
 
     def within(self, stage: str, bridged: Sequence[Any] = ()) -> Planned:
         """All steps run in the migration's own stage, except those that end the column renames in `bridged`."""
-        self._has_one_stage = True
+        self._has_one_stage, self._stage = True, stage
         self._begin()
         renaming = _by_model([group for group in _independent(self._parts) if any(part.operation in bridged for part in group)])
         others = [part for part in self._parts if not any(part is one for group in renaming for one in group)]
@@ -132,6 +135,11 @@ class Planner:
         written = "\n".join([*as_written(self._parts), down_of(self._parts, {}) or ""])
         if "\r" in written or re.search(r"--\s*syzygy:(?!ignore)", written):
             raise Refused("its SQL contains a carriage return or a marker of SQL files")
+        for label in (label for part in self._parts for label in part.repeated):
+            raise Refused(
+                f"all rows would get the same default in the unique field {label}. Add the field with null=True and no default, give each "
+                "row its own value with a ForEachRow in a post-deploy migration, and only then make the field required"
+            )
         try:
             self._schema = self._sql.schema(self._state)
         except Exception as error:  # of any field
@@ -146,6 +154,8 @@ class Planner:
             raise Refused("a callable default would have to be written after the deployment. Move that field to a migration of its own")
         text = "\n".join(f"{step.sql}\n{step.down or ''}" for step in file.steps)
         file.names = [name for name in self._sql.names.values() if name.name in text and mentions(text, name.name)]
+        if self._planned.is_deferred or POST_DEPLOY in (self._stage, self._planned.stage):
+            self._planned.notes += (null_note(label) for part in self._parts for label in part.required)
         file.locks = sorted({lock.rule for lock in self._planned.locks})
         return self._planned
 
@@ -205,7 +215,7 @@ class Planner:
         for file, steps in files:
             self._planned.file.steps += (replace(step, deferred=defers and file.stage == POST_DEPLOY) for step in steps)
         unbatched = [text for file, steps in files for text in _unbatched(file, steps)]
-        self._planned.notes += split.notes
+        self._planned.notes += notes_within(self._stage, split.notes) if self._has_one_stage and not defers else split.notes
         self._planned.locks += self._engine.locks(self._schema, unbatched) if unbatched else []
         if not defers:
             self._schema = "\n".join([self._schema, *simplified(parts)])

@@ -17,13 +17,18 @@ _UPGRADE = "this version of syzygy-client cannot run; use the same version of th
 
 # Django's fill before SET NOT NULL. The program leaves it in one transaction.
 _FILL = re.compile(
-    rf"UPDATE (?P<table>\S+) SET (?P<set>({NAME}) = (?:'(?:[^']|'')*'(?:::[\w\[\]]+)?|\s*[\w.-]+)) WHERE (?P<where>\3 IS NULL)"
+    rf"UPDATE (?P<table>\S+) SET (?P<set>({NAME}) = (?:'(?:[^']|'')*'(?:::[\w\[\]]+)?|\s*[\w.-]+|gen_random_uuid\(\))) WHERE (?P<where>\3 IS NULL)"
 )
 
 
 def steps_of(file: SqlFile, title: str) -> List[Step]:
     """`title` is for a file that the program left as it was."""
     for marker in re.findall(r"--[ \t]*syzygy:(\S+)", file.text):
+        if marker == "backfill":
+            raise Refused(
+                "its steps need batches that only the syzygy program runs, as for --stage both, which Django lacks. To run a statement in "
+                "both stages, repeat its RunSQL in a post-deploy migration"
+            )
         if marker not in _KNOWN_MARKERS:
             raise Refused(f"its SQL has the marker syzygy:{marker}, which {_UPGRADE}")
     up, has_down, down = (file.text + "\n").partition("\n-- syzygy:down\n")

@@ -9,7 +9,7 @@ from ..lint.advice import INSTEAD
 from .checks import applied_in
 from .config import Key
 from .inference import Inference
-from .losses import ANSWERS, LATE_KEY, Loss, losses
+from .losses import ANSWERS, LATE_KEY, MISSED, SHARED_DEFAULT, Loss, losses
 
 _LATER = "Write the migration, and decide later; syzygylint then asks again"
 _KEY_CHOICES = [
@@ -38,8 +38,9 @@ class Interview:
         found: Dict[Tuple[Key, int, str], Loss] = {}
         for release in (set(by_key), *([unapplied] if unapplied > set(by_key) else [])):
             for one in losses(inference, release):
-                if not by_key.keys().isdisjoint([one.key, *one.causes]):
-                    found[one.key, one.operation, one.name] = one
+                is_of_command = one.rule != MISSED and not one.needs_only_steps  # it writes no code, and its steps are yet to be saved
+                if is_of_command and not by_key.keys().isdisjoint([one.key, *one.causes]):
+                    found[one.key, one.operation, one.name or one.rule] = one
         return [(one, by_key[one.key].operations[one.operation] if one.key in by_key else None) for one in found.values()]
 
     def early_keys(self, questions: List[Tuple[Loss, Any]]) -> List[Any]:
@@ -63,8 +64,8 @@ class Interview:
         """Asks about the rest. For one that stays open, the file records its release, so that the linter need not be told."""
         left = []
         for loss, operation in questions:
-            if loss.rule == LATE_KEY or operation is None:
-                left += [] if operation in self._late_keys else [loss]
+            if loss.rule in (LATE_KEY, SHARED_DEFAULT) or operation is None:
+                left += [] if loss.rule == LATE_KEY and operation in self._late_keys else [loss]
             elif reason := self._reason_for(loss):
                 self._comments.append((operation, loss.comment(reason)))
             else:

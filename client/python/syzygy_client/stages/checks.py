@@ -25,7 +25,7 @@ from .config import ACCEPTED, AFTER, Key, enabled, is_third_party, number_of
 from .findings import review_each
 from .history import history_of
 from .inference import GENERATED, QUESTION, Inference, remedy
-from .losses import LATE_COPY, losses, of_unknown_releases, unanswered
+from .losses import LATE_COPY, MISSED, SHARED_DEFAULT, losses, of_each_fill, of_unknown_releases, unanswered
 from .order import keeping_values, order_advice
 from .verdict import Kind
 from .waiting import deferred
@@ -54,7 +54,8 @@ def check_stages(app_configs: Optional[Sequence[Any]] = None, **_: Any) -> List[
 def objections(loader: Any, connection: Any, program: str, key: Key) -> List[checks.CheckMessage]:
     """What the system check would report about this migration, whether or not ``makemigrations`` wrote it."""
     inference = Inference(loader, connection, program)
-    asked = [checks.Warning(f"This migration {one.summary()}.", one.hint(), ".".join(key)) for one in losses(inference, {key}) if one.name]
+    found = [one for one in losses(inference, {key}) if one.name or one.rule in (MISSED, SHARED_DEFAULT)]
+    asked = [checks.Warning(f"This migration {one.summary()}.", one.hint(), ".".join(key)) for one in found]
     return [*_without_stage(inference, {key}), *_with_findings(inference, {key}), *_behind_post_deploy(inference, {key}), *asked]
 
 
@@ -197,13 +198,15 @@ def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckM
     for migration in inference.ordered:
         by_app.setdefault(migration.app_label, []).append((migration.app_label, migration.name))
     recent = own.intersection(key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:])
-    applied = applied_in(inference.connection) if recent & history_of(inference).questionable else set()
+    may_ask = recent & history_of(inference).questionable or unanswered(inference, of_each_fill(inference, recent))
+    applied = applied_in(inference.connection) if may_ask else set()
     in_use = {app for app, _ in applied}
     for loss in losses(inference, set(inference.graph.nodes) - applied) if applied else ():
         if loss.key in own:
             is_error = loss.refuses and loss.rule != LATE_COPY  # that one only has to wait, so it must not stop other commands
             level, name = (checks.Error, "syzygy_client.E106") if is_error else (checks.Warning, "syzygy_client.W107")
-            hint = keeping_values(inference, {loss.key}) or f"{loss.hint()} On a development database, run migrate."
+            separator = "\n" if loss.advice else " "
+            hint = keeping_values(inference, {loss.key}) or f"{loss.hint()}{separator}On a development database, run migrate."
             yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), name)
     for loss in unanswered(inference, of_unknown_releases(inference, {key for key in recent if key[0] not in in_use})):
         hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'

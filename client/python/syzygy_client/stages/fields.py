@@ -58,6 +58,11 @@ def has_shareable_default(field: Any) -> bool:
     return default is not NOT_PROVIDED and default is not None and not field.unique
 
 
+def null_note(label: str) -> str:
+    """For a field that becomes required after the deployment."""
+    return f"old code can store NULL in {label}, so new code can read None from that field until the post-deploy stage"
+
+
 def judge_addition(field: Any, label: str) -> Verdict:
     if is_required(field):
         why = f"adds NOT NULL field {label} without db_default, which new code needs and old code cannot fill"

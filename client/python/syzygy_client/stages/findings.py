@@ -13,7 +13,7 @@ from ..lint.source import Source
 from ..lint.sql import flat
 from .config import OVERRIDE, Key, is_third_party
 from .fields import is_required
-from .inference import GENERATED, QUESTION, Inference, Origin
+from .inference import GENERATED, QUESTION, Inference, Origin, regenerating
 from .operations import model_of, replay
 from .reviewer import Reviewer
 from .sql import sql_of
@@ -117,7 +117,9 @@ def _objections(inference: Inference, ordered: List[Any], stages: Mapping[Key, K
             _apply(migration, reviewer.state)
             continue
         for number, verdict in (*_of_operations(reviewer, migration, stages[key]), *_of_whole(inference, migration, stages[key])):
-            yield Finding(key, inference.origin(key), number, verdict.rule, verdict.why, verdict.advice)
+            first = regenerating(migration, verdict.rule) if verdict.rule in BREAKS else ""
+            advice = f"{first}{INSTEAD[verdict.rule]}" if first else verdict.advice
+            yield Finding(key, inference.origin(key), number, verdict.rule, verdict.why, advice)
 
 
 def _apply(migration: Any, state: Any) -> None:

@@ -14,20 +14,20 @@ from django.db import migrations
 from django.db.migrations.operations.fields import FieldOperation
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
-from django.db.models import UniqueConstraint
+from django.db.models import NOT_PROVIDED, UniqueConstraint
 
 from ..statements import statements
 from .config import Key
 from .constraints import UniqueKey, key_of, unique_keys
 from .data_code import DataCode, assigned_by, code_of_python, code_of_sql, sql_texts
+from .fields import db_default
 from .inference import Inference
 from .operations import has_table, model_of, replay
+from .sql_reads import BLOCK_SYNTAX, NAME, plain
 
 Label = Tuple[str, str]  # of a model: its app, and its name in lower case
 
-_NAME = r'(?:(?:\w+|"[^"]+"|`[^`]+`)\.)?(\w+|"[^"]+"|`[^`]+`)'
 _NOT_A_COLUMN = r"(?!(?:CONSTRAINT|CHECK|UNIQUE|PRIMARY|FOREIGN|EXCLUDE|INDEX|KEY|TO)\b)"
-_BLOCK_SYNTAX = re.compile(r"(?i)\$\w*\$|'|\b(?:BEGIN|THEN|ELSE|LOOP)\b")
 _KEY_OPERATIONS = (migrations.AddConstraint, migrations.RemoveConstraint, migrations.AlterUniqueTogether, migrations.AlterField)
 
 
@@ -99,6 +99,18 @@ class NewKey(NamedTuple):
     at: Place
     table: Stored
     label: str  # for example "order (number)"
+    keys: Tuple[UniqueKey, ...] = ()
+
+
+class Fill(NamedTuple):
+    """An operation for which Django writes a field's default, if it has one, into existing rows."""
+
+    at: Place
+    column: Stored
+    label: str  # for example "field order.number"
+    field: Any
+    is_addition: bool  # otherwise the field becomes required
+    is_unique: bool
 
 
 class History:
@@ -108,6 +120,7 @@ class History:
         self.runs: List[Run] = []
         self.relabels: List[Relabel] = []
         self.unique_keys: List[NewKey] = []
+        self.fills: List[Fill] = []
         self.foreign_keys: Set[Stored] = set()
         self._tables: Dict[str, Stored] = {}
         self._departures: List[Change] = []  # of what is in the database, and in no model
@@ -132,7 +145,8 @@ class History:
     @property
     def questionable(self) -> Set[Key]:
         """The migrations that can raise a question."""
-        return {one.at.key for one in self.drops} | {one.at.key for one in self.relabels} | {one.at.key for one in self.unique_keys}
+        places = (one.at for one in self.drops), (one.at for one in self.relabels), (one.at for one in self.unique_keys)
+        return {at.key for at in itertools.chain(*places, (one.at for one in self.fills if one.is_unique))}
 
     def _read(self, operation: Any, in_database: bool) -> None:
         """Also applies the operation to the state."""
@@ -201,6 +215,7 @@ class History:
 
     def _change_field(self, model: Any, operation: Any, in_database: bool) -> None:
         old = self._column_of(model, operation.name) if in_database else None
+        was_optional = getattr(model.fields.get(operation.name), "null", False)
         if old and isinstance(operation, migrations.RemoveField):
             self._drop(old)
         elif isinstance(operation, migrations.RemoveField) and operation.name in model.fields:
@@ -212,6 +227,11 @@ class History:
         new = self._column_of(model, name)
         if new and in_database and isinstance(operation, migrations.AddField):
             self._add(new)
+        if new and in_database and operation.field is not None and not new.is_many:
+            is_addition, field = isinstance(operation, migrations.AddField), operation.field
+            if is_addition or (was_optional and not field.null and (field.has_default() or db_default(field) is not NOT_PROVIDED)):
+                is_unique = UniqueKey(frozenset([name])) in unique_keys(model)
+                self.fills.append(Fill(self._at, new, self._change(new).label, field, is_addition, is_unique))
 
     def _column_of(self, model: Any, name: str) -> Optional[Stored]:
         """None if the model has no such field, or the field stores nothing itself."""
@@ -274,7 +294,9 @@ class History:
         known = self._known_keys.setdefault((model.app_label, model.name_lower), [])
         known += unique_keys(model)
         if new := [f"({', '.join(sorted(key.fields))})" for key in keys if key not in known]:
-            self.unique_keys.append(NewKey(self._at, self._table(table_name(model)), f"{model.name_lower} {' and '.join(new)}"))
+            self.unique_keys.append(
+                NewKey(self._at, self._table(table_name(model)), f"{model.name_lower} {' and '.join(new)}", tuple(keys))
+            )
 
     # ---- SQL
 
@@ -283,22 +305,22 @@ class History:
         self._at = self._at._replace(order=next(self._order))
         self._read_statement(statement, in_block=False)
         if code := code_of_sql(text):
-            into = re.match(rf"(?i)(?:(?:INSERT|MERGE) INTO|CREATE (?:\w+ )?TABLE(?: IF NOT EXISTS)?) {_NAME}", statement)
+            into = re.match(rf"(?i)(?:(?:INSERT|MERGE) INTO|CREATE (?:\w+ )?TABLE(?: IF NOT EXISTS)?) {NAME}", statement)
             self.runs.append(Run(self._at, code, operation, self._table(into[1]) if into else None))
-        for inner in statements(_BLOCK_SYNTAX.sub(";", text)) if re.match(r"(?i)DO\b", statement) else ():
+        for inner in statements(BLOCK_SYNTAX.sub(";", text)) if re.match(r"(?i)DO\b", statement) else ():
             self._at = self._at._replace(order=next(self._order))
             self._read_statement(inner, in_block=True)
 
     def _read_statement(self, statement: str, in_block: bool) -> None:
-        if found := re.match(rf"(?i)CREATE (\w+ )?TABLE (IF NOT EXISTS )?{_NAME}(.*)", statement):
-            if not (found[2] and _plain(found[3]) in self._tables):
+        if found := re.match(rf"(?i)CREATE (\w+ )?TABLE (IF NOT EXISTS )?{NAME}(.*)", statement):
+            if not (found[2] and plain(found[3]) in self._tables):
                 is_lasting = not re.match(r"(?i)TEMP", found[1] or "") and not re.match(r"(?i) PARTITION OF\b", found[4])
                 self._add(self._table(found[3]), is_lasting)
                 self._read_references(self._table(found[3]), found[4])
         elif found := re.match(r"(?i)DROP TABLE (?:IF EXISTS )?(.*)", statement):
             for name in _listed(found[1]):
                 self._drop(self._table(name), in_block)
-        elif found := re.match(rf"(?i)ALTER TABLE (?:IF EXISTS |ONLY )*{_NAME} (.*)", statement):
+        elif found := re.match(rf"(?i)ALTER TABLE (?:IF EXISTS |ONLY )*{NAME} (.*)", statement):
             self._read_alteration(self._table(found[1]), found[2], in_block)
         elif not in_block:  # a block's own text would count as the copy
             self._read_erasure(statement)
@@ -306,38 +328,38 @@ class History:
     def _read_erasure(self, statement: str) -> None:
         if found := re.match(r"(?i)(?:DELETE FROM|TRUNCATE(?: TABLE)?) (?:ONLY )?(.*?)(?: WHERE .*)?$", statement):
             self.drops += (self._change(self._table(name))._replace(erases=True) for name in _listed(found[1]))
-        elif found := re.match(rf"(?i)UPDATE (?:ONLY )?{_NAME}", statement):
+        elif found := re.match(rf"(?i)UPDATE (?:ONLY )?{NAME}", statement):
             self.drops += (self._change(self._column(self._table(found[1]), name))._replace(erases=True) for name in assigned_by(statement))
 
     def _read_alteration(self, table: Stored, actions: str, in_block: bool) -> None:
-        if found := re.match(rf"(?i)RENAME TO {_NAME}", actions):
-            self._rename(table, _plain(found[1]))
-        elif found := re.match(rf"(?i)RENAME {_NOT_A_COLUMN}(?:COLUMN )?{_NAME} TO {_NAME}", actions):
-            self._rename(self._column(table, found[1]), _plain(found[2]))
+        if found := re.match(rf"(?i)RENAME TO {NAME}", actions):
+            self._rename(table, plain(found[1]))
+        elif found := re.match(rf"(?i)RENAME {_NOT_A_COLUMN}(?:COLUMN )?{NAME} TO {NAME}", actions):
+            self._rename(self._column(table, found[1]), plain(found[2]))
         for verb, if_needed, name in re.findall(
-            rf"(?i)(?:^|, ?)(ADD|DROP) {_NOT_A_COLUMN}(?:COLUMN )?(IF (?:NOT )?EXISTS )?{_NAME}", actions
+            rf"(?i)(?:^|, ?)(ADD|DROP) {_NOT_A_COLUMN}(?:COLUMN )?(IF (?:NOT )?EXISTS )?{NAME}", actions
         ):
             if verb.upper() == "DROP":
                 self._drop(self._column(table, name), in_block)
-            elif not (if_needed and _plain(name) in table.columns):
+            elif not (if_needed and plain(name) in table.columns):
                 self._add(self._column(table, name))
         self._read_references(table, actions)
 
     def _read_references(self, table: Stored, definition: str) -> None:
-        for name in re.findall(rf"(?i)\bREFERENCES {_NAME}", definition):
+        for name in re.findall(rf"(?i)\bREFERENCES {NAME}", definition):
             self._refer(Stored("", table), name)
 
     # ---- tables and columns
 
     def _table(self, name: str) -> Stored:
         """One that no migration has created is assumed to exist, and so is a column."""
-        name = _plain(name)
+        name = plain(name)
         if name not in self._tables:
             self._tables[name] = Stored(name, names={name})
         return self._tables[name]
 
     def _column(self, table: Stored, name: str) -> Stored:
-        name = _plain(name)
+        name = plain(name)
         if name not in table.columns:
             table.columns[name] = Stored(name, table, names={name})
         return table.columns[name]
@@ -379,7 +401,7 @@ def history_of(inference: Inference) -> History:
 
 
 def table_name(model: Any) -> str:
-    return _plain(str(model.options.get("db_table") or f"{model.app_label}_{model.name_lower}").rpartition(".")[2])
+    return plain(str(model.options.get("db_table") or f"{model.app_label}_{model.name_lower}").rpartition(".")[2])
 
 
 def _related_table(state: ProjectState, label: Label) -> str:
@@ -391,12 +413,8 @@ def _related_table(state: ProjectState, label: Label) -> str:
 
 
 def column_name(name: str, declared: Any) -> str:
-    return _plain(declared.db_column or (f"{name}_id" if declared.is_relation and not declared.many_to_many else name))
+    return plain(declared.db_column or (f"{name}_id" if declared.is_relation and not declared.many_to_many else name))
 
 
 def _listed(names: str) -> Iterator[str]:
-    return (found[1] for found in re.finditer(rf"(?:^|, ?){_NAME}", names))
-
-
-def _plain(name: str) -> str:
-    return name.strip('"`').lower()
+    return (found[1] for found in re.finditer(rf"(?:^|, ?){NAME}", names))

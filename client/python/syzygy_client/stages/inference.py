@@ -9,16 +9,18 @@ import os
 from functools import cached_property
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, Union
 
+from django.db.migrations.operations.fields import FieldOperation
+from django.db.migrations.operations.models import IndexOperation, ModelOperation
 from django.db.migrations.state import ProjectState
 
 from ..lint.advice import INSTEAD
 from ..lint.program import Failed
 from ..lint.sql import flat
-from .config import OVERRIDE, Config, Key, is_third_party, parse_stage
+from .config import OVERRIDE, Config, Key, enabled, is_third_party, parse_stage
 from .data_code import writes_rows
 from .operations import Judge
 from .sql import judge_sql, sql_of
-from .verdict import EITHER, Kind, Verdict, ambiguous, combine, given, pre
+from .verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambiguous, combine, given, pre
 
 # Attributes that makemigrations writes into a migration's class.
 GENERATED = "generated_stage"  # while it equals the stage attribute, the author has not chosen that stage
@@ -29,8 +31,16 @@ _KEEPING_NAME = {
     "rename-table": "set db_table in the model's Meta to the old table name",
 }
 _EFFECTS_OF_STAGES = (
-    " Before the deployment, it misses the rows that old code writes afterwards. After the deployment it sees all rows, but new code must "
-    "work without it until then."
+    " Before the deployment, it misses old code's later inserts, updates and deletes. After the deployment it sees all rows, but new code "
+    "must work without it until then."
+)
+# For these rules, and for a mixture of stages, makemigrations writes migrations that can ship.
+_SOLVED_BY_SPLITTING = (
+    "add-not-null-column",
+    "default-dropped-at-once",
+    "drop-not-null-column",
+    "dropped-table-blocks-deletes",
+    UNKNOWN_EFFECT,
 )
 
 
@@ -60,6 +70,22 @@ def keeping_names(verdicts: Sequence[Verdict]) -> str:
     return f"{' '.join(advice)} Otherwise: " if advice else ""
 
 
+def is_generatable(migration: Any) -> bool:
+    """Whether makemigrations can write all its operations."""
+    return all(isinstance(one, (FieldOperation, IndexOperation, ModelOperation)) for one in migration.operations)
+
+
+def regenerating(migration: Any, rule: str) -> str:
+    """For a migration as plain Django writes it, the advice that precedes any other. Otherwise empty."""
+    is_plain = is_generatable(migration) and not any(hasattr(migration, name) for name in (GENERATED, QUESTION, "steps"))
+    if rule not in _SOLVED_BY_SPLITTING or not (is_plain and enabled()) or migration.replaces or is_third_party(migration.app_label):
+        return ""
+    return (
+        "If the migration is not deployed, write it again: delete it, move away any migrations that depend on it, and run python manage.py "
+        "makemigrations, which divides the change into stages. Otherwise: "
+    )
+
+
 def remedy(migration: Any, verdict: Verdict) -> str:
     """What to do about an ambiguous migration."""
     entry = f'"{migration}": "pre_deploy" (or "post_deploy") to {OVERRIDE}'
@@ -68,7 +94,7 @@ def remedy(migration: Any, verdict: Verdict) -> str:
         return f"Add {entry}.{effects}"
     column = f"{INSTEAD[verdict.rule]} Otherwise: " if verdict.rule == "add-not-null-column" else ""  # either stage breaks a release
     return (
-        f"{keeping_names([verdict])}{column}"
+        f"{keeping_names([verdict]) or regenerating(migration, verdict.rule)}{column}"
         f'Split the migration so that each part has one stage, set stage = "pre_deploy" (or "post_deploy") in its class, or add {entry}.{effects}'
     )
 

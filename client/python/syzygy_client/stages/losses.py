@@ -1,4 +1,4 @@
-"""The questions about a release that no stage answers: drops, content types, and unique keys that new code may need too early.
+"""The questions about a release that no stage answers: drops, missed writes, content types, and unique keys and their defaults.
 
 They never change a stage, so they do not affect plan hashes. ``migrate`` refuses the few that are marked, and warns about the others.
 """
@@ -11,11 +11,14 @@ from django.db import migrations
 
 from ..lint.advice import INSTEAD
 from ..lint.source import Ignore, Source
-from .config import ACCEPTED, Key, is_third_party
+from .config import ACCEPTED, Key, enabled, is_third_party
 from .data_code import Reach
 from .drops import Doubt, Release, doubt_about, names
 from .history import Change, History, Place, Relabel, Run, history_of
 from .inference import Inference, Origin
+from .missed_advice import advice_for
+from .missed_writes import SQL_RULES, copies_only_what_is_removed, readings
+from .shared_defaults import shared_defaults
 from .verdict import Kind
 
 UNEXPLAINED = "unexplained-drop"
@@ -23,6 +26,8 @@ STALE_COPY = "stale-copy"
 LATE_COPY = "copy-loses-writes"
 CONTENT_TYPE = "rename-content-type"
 LATE_KEY = "late-unique"
+MISSED = "missed-writes"
+SHARED_DEFAULT = "shared-default"
 LISTED_MAX = 3
 
 # By rule: the name in the ignore comment that answers it, and what that comment claims.
@@ -32,6 +37,8 @@ ANSWERS = {
     LATE_COPY: (LATE_COPY, "nothing writes the source or the target during the rollout"),
     CONTENT_TYPE: (CONTENT_TYPE, "nothing uses the model's content type"),
     LATE_KEY: (LATE_KEY, "new code works without the key"),
+    MISSED: (MISSED, "the missed writes are harmless or repaired"),
+    SHARED_DEFAULT: (SHARED_DEFAULT, "at most one row can get the default"),
 }
 _ABOUT_COPIES = {STALE_COPY, LATE_COPY, "fill-loses-writes", "one-way-copy", "overwritten-writes"}
 _ABOUT_DROPS = {*_ABOUT_COPIES, UNEXPLAINED, "dropped-data", "replaced-column"}
@@ -48,6 +55,10 @@ class Loss(NamedTuple):
     is_evident: bool = False  # from the names alone, in whichever releases the migrations ship
     name: str = ""  # of what is dropped
     others: Tuple[int, ...] = ()  # the operations of the migration's other drops that are in question
+    advice: str = ""  # replaces the general advice for the rule
+    also_answered_by: Tuple[str, ...] = ()  # rules
+    needs_only_steps: bool = False
+    is_covered: bool = False  # by another question
 
     def summary(self) -> str:
         return f"{'loses data' if self.refuses else 'needs a decision'}: it {self.why}"
@@ -56,14 +67,17 @@ class Loss(NamedTuple):
         name = ".".join(self.key)
         if is_third_party(self.key[0]):
             return f'Stop the old release and run migrate without --pre-deploy. To accept the loss instead, set {ACCEPTED} = ["{name}"].'
-        return f"{INSTEAD[self.rule]} If {ANSWERS[self.rule][1]}, add this comment to {name}: # {self.comment('REASON')}"
+        if self.rule == MISSED:
+            return self.advice
+        advice = f"{self.advice}\n" if self.advice else f"{INSTEAD[self.rule]} "
+        return f"{advice}If {ANSWERS[self.rule][1]}, add this comment to {name}: # {self.comment('REASON')}"
 
     def comment(self, reason: str) -> str:
         return f"syzygy:ignore-file {ANSWERS[self.rule][0]} because {f'{self.name}: ' if self.others else ''}{reason}"
 
     def answer_in(self, source: Source) -> Optional[Ignore]:
         """A comment that covers several drops must name this one, unless it is about stale-copy, which never required that."""
-        rules = _ABOUT_DROPS if self.name else {self.rule}
+        rules = _ABOUT_DROPS if self.name else {self.rule, *self.also_answered_by}
         if self.rule == LATE_COPY and self.refuses:  # the target is at risk, whatever becomes of the source
             rules = _ABOUT_COPIES
 
@@ -95,6 +109,15 @@ def of_release(
         *_of_drops(history, release, keys, begun),
         *_of_labels(inference, history, release, keys, early),
         *_of_keys(inference, history, release, keys),
+        *(_of_fills(inference, history, release, keys) if set(inference.graph.nodes) - pending else ()),  # else no old code exists
+    ]
+
+
+def of_each_fill(inference: Inference, keys: AbstractSet[Key]) -> List[Loss]:
+    """The questions about data migrations and defaults, if each of these migrations is a release of its own."""
+    history = history_of(inference)
+    return [
+        one for key in sorted(_judged(inference, keys)) for one in _of_fills(inference, history, _release(inference, {key}, None), {key})
     ]
 
 
@@ -110,7 +133,7 @@ def of_unknown_releases(inference: Inference, keys: AbstractSet[Key]) -> List[Lo
 
 
 def unanswered(inference: Inference, found: Iterable[Loss]) -> List[Loss]:
-    return [one for one in found if not one.answer_in(Source(inference.graph.nodes[one.key]))]
+    return [one for one in found if not (one.is_covered or one.answer_in(Source(inference.graph.nodes[one.key])))]
 
 
 def renames_in(operation: Any) -> List[Any]:
@@ -236,11 +259,26 @@ def _uses_content_types() -> bool:
 
 def _of_keys(inference: Inference, history: History, release: Release, keys: AbstractSet[Key]) -> Iterator[Loss]:
     """Unlike the other questions, a stage that the author has chosen answers this one."""
-    for (key, operation, _), table, label in history.unique_keys:
+    for (key, operation, _), table, label, _ in history.unique_keys:
         if key in keys and not is_third_party(key[0]) and inference.verdict(key).kind is Kind.POST_DEPLOY:
             if inference.origin(key) is not Origin.AUTHOR and not release.has(table.added):
                 why = f"makes {label} unique only after the deployment. Until then, an upsert on that key fails, and duplicates get in"
                 yield Loss(key, operation, LATE_KEY, why)
+
+
+def _of_fills(inference: Inference, history: History, release: Release, keys: AbstractSet[Key]) -> Iterator[Loss]:
+    """These never refuse: an upgrade of the client must not stop a release that is merged."""
+    if not enabled():
+        return
+    for reading in readings(history, release, keys):
+        does = f"reads {_listed(reading.sources)}" if reading.sources else "runs code that may read existing rows"
+        why = f"{does} only once, before the deployment, and so misses old code's later inserts, updates and deletes"
+        loss = Loss(reading.key, reading.operation, MISSED, why, also_answered_by=SQL_RULES if reading.is_sql else ())
+        advice = advice_for(reading, history, release, loss.comment("REASON"))
+        yield loss._replace(advice=advice, is_covered=copies_only_what_is_removed(reading, history, release))
+    for shared in shared_defaults(inference, history, release, keys):
+        at = shared.fill.at
+        yield Loss(at.key, at.operation, SHARED_DEFAULT, shared.why(), advice=shared.advice(), needs_only_steps=shared.needs_only_steps)
 
 
 def _name(at: Place) -> str:

@@ -15,11 +15,6 @@ from .operations import model_of, replay
 from .verdict import Kind
 from .waiting import deferred
 
-MISSED_ROWS = (
-    "A pre-deploy fill misses the rows that old code writes afterwards, which get the default. To cover them, repeat the fill in a "
-    "post-deploy migration, for only those rows: it would also overwrite what new code has written."
-)
-
 
 class TemporaryDefaults:
     def __init__(self, inference: Inference) -> None:
@@ -87,7 +82,7 @@ class TemporaryDefaults:
                     return ""
                 changes.append(f"In {'.'.join(one)}, replace the dependency {_shown([parent])} with {_shown(needs)}.")
         return (
-            f"{'.'.join(blocker)} changes nothing but temporary defaults, so it can run last. {' '.join(changes)} {MISSED_ROWS} "
+            f"{'.'.join(blocker)} changes nothing but temporary defaults, so it can run last. {' '.join(changes)} "
             "After the edit, run: python manage.py makemigrations --merge"
         )
 

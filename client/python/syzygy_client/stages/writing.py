@@ -1,10 +1,11 @@
 """The part of ``makemigrations`` that writes pre-deploy and post-deploy migrations. It is active only with SYZYGY_STAGES."""
 
 from functools import lru_cache
-from typing import Any, Dict, List, Sequence, Tuple
+from typing import Any, Dict, Iterator, List, Sequence, Tuple
 
 from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
+from django.db.migrations import AlterField
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.state import ProjectState
@@ -15,8 +16,10 @@ from ..on_delete import Deletes, changes_relations
 from ..online.drafts import Drafts
 from ..online.saving import add_comments, remove_steps
 from ..online.steps_file import source_path
+from . import Stage
 from .asking import Interview
 from .config import Key, parse_stage
+from .fields import null_note
 from .findings import Finding
 from .halves import AskDefault, Finish, Halves
 from .inference import GENERATED, QUESTION, Inference, Origin, keeping_names
@@ -26,7 +29,7 @@ from .order import order_advice
 from .renames import Changes
 from .reviewer import Reviewer
 from .split import Staged, split, state_after
-from .temporary_defaults import MISSED_ROWS, TemporaryDefaults
+from .temporary_defaults import TemporaryDefaults
 from .verdict import UNKNOWN_EFFECT, Kind, Verdict
 from .waiting import deferred
 
@@ -75,6 +78,8 @@ class SplitsMigrations(BaseCommand):
         for one in staged:
             result[one.migration.app_label].append(one.migration)
             self._warn_about(one, staged)
+            for label in _newly_required(one.migration, before) if one.stage is Stage.POST_DEPLOY else ():
+                self.stderr.write(f"note: {null_note(label)}.")
         return result
 
     def branched(self, changes: Changes) -> Changes:
@@ -86,7 +91,8 @@ class SplitsMigrations(BaseCommand):
             if avoided:
                 self.stderr.write(
                     f"note: {empty} does not wait for {', '.join(map('.'.join, avoided))}, where temporary defaults are dropped, so it can "
-                    f'fill the new fields with stage = "pre_deploy". {MISSED_ROWS}\n'
+                    'fill the new fields with stage = "pre_deploy". Such a fill misses the rows that old code writes, changes or deletes '
+                    "later, so syzygylint then asks about those (missed-writes).\n"
                     "hint: To alter, rename or remove those fields instead, delete the new files, and rerun this command with --no-split."
                 )
         return result
@@ -177,6 +183,14 @@ class SplitsMigrations(BaseCommand):
             inference = self.interview.inference_with([one.migration for one in staged])
             hint = order_advice(inference, (new.migration.app_label, new.migration.name), key).text
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {hint}")
+
+
+def _newly_required(migration: Any, before: ProjectState) -> Iterator[str]:
+    for operation in migration.operations:
+        if isinstance(operation, AlterField) and not operation.field.null and not operation.field.many_to_many:
+            model = before.models.get((migration.app_label, operation.model_name_lower))
+            if model and getattr(model.fields.get(operation.name), "null", False):
+                yield f"{model.name_lower}.{operation.name}"
 
 
 def _refuse_mixed_update(changes: Changes, inference: Inference, leaves: Dict[str, Key], state: ProjectState) -> None:
