@@ -132,7 +132,6 @@ std::vector<db::LockHolder> Replicas::holders(const std::vector<db::FoundLock>& 
       holder.transaction += " " + name;
       holder.blocker.session += " on replica " + name;
       holder.blocker.pid = 0;  // on the primary, that pid is another session
-      holder.cancellable = false;
       all.push_back(std::move(holder));
     }
   }

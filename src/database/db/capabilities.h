@@ -23,7 +23,8 @@ struct FoundLock {
   std::size_t wanted = 0;  // index in LockRequest::wanted
   std::string table;       // as the database numbers it
   migration::LockMode mode = migration::LockMode::kNone;
-  bool certain = false;  // the statement will lock it, and acquire() can lock it first
+  bool certain = false;   // the statement will lock it, and acquire() can lock it first
+  bool lockable = false;  // acquire() can lock it first, whether or not the statement would
 };
 
 // A transaction that holds a conflicting lock.
@@ -31,7 +32,8 @@ struct LockHolder {
   std::string transaction;  // differs between two transactions of one session
   std::string table;
   Blocker blocker;
-  bool cancellable = false;  // an autovacuum that the server itself would cancel for us
+  bool cancellable = false;          // an autovacuum for interrupt_autovacuum()
+  bool prevents_wraparound = false;  // an autovacuum that has outlasted that
 };
 
 struct LockSurvey {
@@ -57,8 +59,10 @@ class TableLocking {
   virtual Sql<std::vector<LockHolder>> holders(const std::vector<FoundLock>& locks) = 0;
   // A session that holds any lock on a table that the statement names.
   virtual Sql<std::optional<Blocker>> holder_of(const migration::Analysis& analysis) = 0;
-  // Best effort: the role may lack the privilege.
-  virtual void end_autovacuum(int pid) = 0;
+  // Outside a transaction. Makes the `workers` leave the tables, without blocking a query. Returns 0, unless the role
+  // may not lock such a table. The statement must then wait that long in the queue itself.
+  virtual Sql<Duration> interrupt_autovacuum(const std::vector<FoundLock>& tables,
+                                             const std::vector<LockHolder>& workers, const std::stop_token& stop) = 0;
   // Deferred. Locks the tables in order, and gives up before the server would abort another session as deadlocked.
   virtual Sql<void> acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) = 0;
   // Deferred. Limits each lock wait of the following statements in this transaction.

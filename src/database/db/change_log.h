@@ -92,8 +92,6 @@ class ChangeLog {
   Sql<std::string> open(const Step& step, const ChangeOptions& keep, bool resumes);
   // Deferred. The part of arming a table that needs no lock on it.
   Sql<void> prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh);
-  // Deferred. Blocks no query.
-  Sql<void> interrupt_autovacuum(const ChangedTable& table);
   // Deferred. Takes SHARE ROW EXCLUSIVE.
   Sql<void> arm(const std::string& log, const ChangedTable& table);
   // Deferred.

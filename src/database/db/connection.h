@@ -53,6 +53,7 @@ struct SqlError {
   CodedMessage coded = {};                      // set if `message` is Syzygy's own, and the other parties may see it
   bool rows_filtered = false;                   // refused, because row-level security would have filtered its rows
   std::string unkept = {};                      // what Keeping::check_losses() has found
+  std::string vacuumed_table = {};              // as in StatementStatus, if the statement was seen to wait there
 };
 
 template <class T>
@@ -80,6 +81,7 @@ struct StatementStatus {
   bool running = true;           // false: the server has finished it, or has not received it
   std::string unavailable;       // why there is no second session; if set, nothing else is known
   std::optional<Blocker> ahead;  // the session that it waits for
+  std::string vacuumed_table;    // if that is autovacuum: the table, as the database numbers it
   int behind = 0;                // sessions that wait for it
   Duration behind_for{0};        // the longest of those waits
   std::optional<Blocker> first_behind;

@@ -6,13 +6,20 @@
 #include "address/address.h"
 #include "db/keeping.h"
 #include "db/pacing.h"
+#include "db/postgres/keeping.h"
 
 namespace syzygy::dropped {
 namespace {
 
 constexpr Duration kBriefWait{20};
-constexpr Duration kAutovacuumWait{3'000};  // the server cancels it after deadlock_timeout
 constexpr Duration kStatementMax = std::chrono::hours{24};
+
+// Asks "interrupt autovacuum" for the table $1, its partitions and its children.
+constexpr const char* kRequestForTable =
+    "with recursive tree (oid) as (select $1::pg_catalog.regclass::pg_catalog.oid "
+    "union select inhrelid from pg_catalog.pg_inherits join tree on inhparent = tree.oid) "
+    "select pg_catalog.set_config('syzygy.request', pg_catalog.jsonb_build_object('relations', "
+    "pg_catalog.jsonb_agg(oid))::text, true) from tree";
 
 // The server quotes a value in the detail of a violated constraint, and in the message of a failed conversion or of a
 // trigger.
@@ -148,8 +155,8 @@ db::Sql<bool> CopySession::attempt(const std::vector<std::string>& statements) {
 db::Sql<void> CopySession::wait_briefly() { return db_->table_locking()->limit_lock_wait(kBriefWait); }
 
 db::Sql<void> CopySession::prepare_to_alter(const std::string& table) {
-  SYZYGY_TRY(db_->table_locking()->limit_lock_wait(kAutovacuumWait));
-  SYZYGY_TRY(execute("lock table " + table + " in share update exclusive mode"));
+  SYZYGY_TRY(db_->write({kRequestForTable, {table}}));
+  SYZYGY_TRY(db_->write({db::shared_block("interrupt autovacuum")}));
   return wait_briefly();
 }
 

@@ -39,15 +39,20 @@ select exists (select from pg_catalog.pg_locks where not granted and pg_catalog.
 select pg_catalog.has_table_privilege('pg_catalog.pg_locks', 'select') and pg_catalog.has_table_privilege('pg_catalog.pg_stat_activity', 'select')
   and pg_catalog.has_table_privilege('pg_catalog.pg_prepared_xacts', 'select')
 
+--- autovacuum yields within
+(pg_catalog.current_setting('deadlock_timeout')::interval + interval '1 second')
+
 --- vacuum locks
 -- A subquery: the relations of this database on which autovacuum is working, and the workers.
 (select l.relation, l.pid from pg_catalog.pg_locks l join pg_catalog.pg_stat_activity a using (pid)
  where l.granted and {is autovacuum} and a.datname = pg_catalog.current_database())
 
 --- awaited autovacuum
--- For a second session: the OID of the relation for which session $1 is waiting behind autovacuum. This finds the locks that no statement's text
--- shows, such as those of dynamic SQL, or on a TOAST table.
-select awaited.relation from pg_catalog.pg_locks awaited join {vacuum locks} vacuum using (relation) where awaited.pid = $1::int and not awaited.granted
+-- For a second session: the OID of the relation for which session $1 is waiting behind autovacuum, the worker, and whether it should have yielded
+-- by now. This finds the locks that no statement's text shows, such as those of dynamic SQL, or on a TOAST table.
+select awaited.relation, vacuum.pid,
+  (pg_catalog.to_jsonb(awaited) ->> 'waitstart')::timestamptz < pg_catalog.clock_timestamp() - {autovacuum yields within} as prevents_wraparound
+from pg_catalog.pg_locks awaited join {vacuum locks} vacuum using (relation) where awaited.pid = $1::int and not awaited.granted
 
 --- interrupt autovacuum
 -- A block (see copies.sql). The request is {"relations"}: the OIDs of the relations that the caller is about to lock. Autovacuum yields only to a
@@ -59,7 +64,7 @@ select awaited.relation from pg_catalog.pg_locks awaited join {vacuum locks} vac
 declare
   {enter block}
   outer_timeout text := current_setting('lock_timeout');
-  allowed bigint := extract(epoch from current_setting('deadlock_timeout')::interval) * 1000 + 1000;
+  allowed bigint := extract(epoch from {autovacuum yields within}) * 1000;
   left_to_caller bigint := 0;
   workers int[] := '{}';
   wanted record;

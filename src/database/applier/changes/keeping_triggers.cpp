@@ -39,7 +39,6 @@ std::string name_in_gaps(const db::ChangedTable& table) {
 db::Sql<void> KeepingTriggers::add(const std::string& log, const db::ChangedTable& table,
                                    const std::vector<db::FreshColumn>& fresh) {
   SYZYGY_TRY(transact([&] { return log_.prepare(log, table, fresh); }));
-  SYZYGY_TRY(transact([&] { return log_.interrupt_autovacuum(table); }));
   return with_locks(lock_for_trigger(table, migration::LockMode::kShareRowExclusive), session_.options().lock_patience,
                     [&] { return log_.arm(log, table); });
 }
@@ -68,7 +67,6 @@ void KeepingTriggers::close(const std::string& log, bool is_finished) {
 }
 
 void KeepingTriggers::remove(const db::KeepingTrigger& trigger) {
-  static_cast<void>(transact([&] { return log_.interrupt_autovacuum(trigger.table); }));
   if (trigger.may_drop && drop(trigger, kDropPatience)) return;
   const auto disabled = with_locks(lock_for_trigger(trigger.table, migration::LockMode::kShareRowExclusive),
                                    kCleanupPatience, [&] { return log_.disarm(trigger, false); });

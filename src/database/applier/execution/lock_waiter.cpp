@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <set>
 #include <utility>
 
 #include "applier/execution/failure.h"
@@ -17,11 +19,36 @@ constexpr Duration kBriefRetryMax{250};
 
 constexpr Duration kBriefMax{1'000};  // shorter waits are not reported
 
+constexpr Duration kInterruptionMin{1'000};  // of autovacuum, with the server's default deadlock_timeout
+
 std::vector<std::string> transactions_of(const std::vector<db::LockHolder>& holders) {
   std::vector<std::string> transactions;
   transactions.reserve(holders.size());
   for (const db::LockHolder& holder : holders) transactions.push_back(holder.transaction);
   return transactions;
+}
+
+// Moves the autovacuum workers that can be interrupted out of `holders`.
+std::vector<db::LockHolder> take_workers(std::vector<db::LockHolder>& holders) {
+  std::vector<db::LockHolder> workers;
+  std::ranges::copy_if(holders, std::back_inserter(workers), &db::LockHolder::cancellable);
+  std::erase_if(holders, [](const db::LockHolder& holder) { return holder.cancellable; });
+  return workers;
+}
+
+// Waiting to upgrade a lock that blocks writes makes the server abort the requests that have read the table and then
+// write it. acquire() never waits for an upgrade, so it takes both locks, even those of a branch that may not run.
+void acquire_upgrades(std::vector<db::FoundLock>& found) {
+  std::map<std::string, migration::LockMode> first_blocking;  // by table
+  std::set<std::string> upgraded;
+  for (const db::FoundLock& lock : found) {
+    if (!lock.lockable || !is_blocking(lock.mode)) continue;
+    const migration::LockMode held = first_blocking.try_emplace(lock.table, lock.mode).first->second;
+    if (lock.mode > held) upgraded.insert(lock.table);
+  }
+  for (db::FoundLock& lock : found) {
+    if (is_blocking(lock.mode) && upgraded.contains(lock.table)) lock.certain = true;
+  }
 }
 
 // Why an attempt is repeated, in words and as a code.
@@ -56,13 +83,14 @@ LockWaiter::LockWaiter(TargetSession& session, StepReporter& reporter, const Ste
 std::expected<void, Rejection> LockWaiter::wait_until_free() {
   db::TableLocking* locking = db_.table_locking();
   attempt_ = {.limit = options_.lock_timeout};
-  if (locking == nullptr || request_.wanted.empty()) return {};
+  if (locking == nullptr || (request_.wanted.empty() && unforeseen_.empty())) return {};
   const auto refused = [&](db::SqlError error) {
-    return std::unexpected(Rejection{std::move(error), request_.wanted.front().statement, ""});
+    const auto statement = request_.wanted.empty() ? last_refused_ : request_.wanted.front().statement;
+    return std::unexpected(Rejection{std::move(error), statement, "a lock"});
   };
   const Duration waited_before = waited_;
   const auto began = db::Steady::now();
-  int ended_autovacuum = 0;
+  Duration granted{0};  // the longest wait that the approach has allowed
   while (!context_.stop.stop_requested()) {
     auto seen = survey(*locking);
     if (!seen && seen.error().kind == db::SqlError::Kind::kLost) return refused(seen.error());
@@ -71,30 +99,47 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
       return {};
     }
     found_ = std::move(seen->found);
+    acquire_upgrades(found_);
+    const bool may_interrupt = patience_.count() == 0 || patience_ - waited_ >= kInterruptionMin;
+    const auto workers = may_interrupt ? take_workers(seen->holders) : std::vector<db::LockHolder>{};
     const auto wait = approach_.observe(db::since(began_), transactions_of(seen->holders));
     waited_ = waited_before + db::since(began);
-    if (wait) {
-      budget_ = costly_ ? options_.lock_timeout : *wait;
+    if (!wait) {
+      if (is_exhausted()) return refused(expired_error(seen->holders.front()));
+      if (approach_.has_long_holder()) report_holders(seen->holders);
+      if (!db::pause(approach_.pause(), context_.stop)) break;
+      continue;
+    }
+    granted = std::max(granted, *wait);
+    budget_ = costly_ ? options_.lock_timeout : granted;
+    if (workers.empty()) return {};
+    const auto left_to_statement = interrupt_autovacuum(*locking, workers);
+    if (!left_to_statement) return refused(left_to_statement.error());
+    if (left_to_statement->count() > 0) {
+      attempt_.outwaits_autovacuum = true;
+      budget_ = *left_to_statement;
       return {};
     }
-    const db::LockHolder& first = seen->holders.front();
-    if (is_exhausted()) return refused(expired_error(first));
-    if (approach_.has_long_holder()) {
-      if (first.cancellable && std::exchange(ended_autovacuum, first.blocker.pid) != first.blocker.pid) {
-        locking->end_autovacuum(ended_autovacuum);
-      }
-      report_holders(seen->holders);
-    }
-    if (!db::pause(approach_.pause(), context_.stop)) break;
   }
   return refused(stopped_error());
 }
 
+db::Sql<Duration> LockWaiter::interrupt_autovacuum(db::TableLocking& locking,
+                                                   const std::vector<db::LockHolder>& workers) {
+  std::vector<db::FoundLock> tables = found_;
+  std::ranges::copy(unforeseen_, std::back_inserter(tables));
+  return locking.interrupt_autovacuum(tables, workers, context_.stop);
+}
+
 db::SqlError LockWaiter::expired_error(const db::LockHolder& holder) const {
   const std::string& session = holder.blocker.session;
-  db::SqlError error =
-      db_.lock_timeout_error("timed out after " + readable_duration(waited_) +
-                             " (--lock-patience) waiting for a lock on " + holder.table + ", held by " + session);
+  const char* const advice =
+      holder.prevents_wraparound
+          ? ". That vacuum cannot be interrupted; rerun the command when it has finished, or raise --lock-patience"
+          : "";
+  db::SqlError error = db_.lock_timeout_error("timed out after " + readable_duration(waited_) +
+                                              " (--lock-patience) waiting for a lock on " + holder.table +
+                                              ", held by " + session + advice);
   error.coded = CodedMessage{"LOCK_WAIT_EXPIRED",
                              {{"waited", in_milliseconds(waited_)}, {"table", holder.table}, {"session", session}}};
   return error;
@@ -106,8 +151,13 @@ db::Sql<db::LockSurvey> LockWaiter::survey(db::TableLocking& locking) {
   // A session that is lost here held nothing.
   if (!seen && seen.error().kind == db::SqlError::Kind::kLost && reconnects_ && db_.connect())
     seen = locking.survey(request_);
-  if (seen)
-    std::ranges::move(session_.replicas().holders(seen->found, context_.progress), std::back_inserter(seen->holders));
+  if (!seen) return seen;
+  std::vector<db::LockHolder> unforeseen = SYZYGY_TRY(locking.holders(unforeseen_));
+  for (db::LockHolder& holder : unforeseen) {
+    if (std::ranges::count(seen->holders, holder.transaction, &db::LockHolder::transaction) == 0)
+      seen->holders.push_back(std::move(holder));
+  }
+  std::ranges::move(session_.replicas().holders(seen->found, context_.progress), std::back_inserter(seen->holders));
   return seen;
 }
 
@@ -118,6 +168,7 @@ void LockWaiter::continue_without_survey(const db::SqlError& error) {
           error.message);
   request_ = {};
   found_.clear();
+  unforeseen_.clear();
   budget_ = options_.lock_timeout;
 }
 
@@ -150,6 +201,7 @@ db::Sql<void> LockWaiter::take_locks(std::size_t index) {
   // The server times each wait separately, so the locks that are left to the statement share the budget.
   std::ptrdiff_t left = 0;
   for (const std::size_t wanted : strong) left += std::ranges::count(found_for(wanted), false, &db::FoundLock::certain);
+  if (attempt_.outwaits_autovacuum) left = 1;
   const Duration limit = strong.empty()
                              ? options_.lock_timeout
                              : std::max(Duration{1}, Duration{budget_.count() / std::max<std::ptrdiff_t>(left, 1)});
@@ -178,6 +230,10 @@ db::Sql<void> LockWaiter::acquire(const std::vector<std::size_t>& strong) {
 bool LockWaiter::retries(Rejection& refused, Duration took) {
   if (refused.error.kind != db::SqlError::Kind::kLockTimeout && refused.error.kind != db::SqlError::Kind::kYielded)
     return false;
+  last_refused_ = refused.statement;
+  const std::string& vacuumed = refused.error.vacuumed_table;
+  if (!vacuumed.empty() && std::ranges::count(unforeseen_, vacuumed, &db::FoundLock::table) == 0)
+    unforeseen_.push_back({.table = vacuumed, .mode = migration::LockMode::kShareUpdateExclusive});
   if (refused.error.origin && !found_.empty()) {
     const db::Origin& origin = *refused.error.origin;
     if (origin.lock) {

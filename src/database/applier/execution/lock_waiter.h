@@ -30,7 +30,8 @@ class LockWaiter {
     if (patience_.count() == 0 || max < patience_) patience_ = max;
   }
 
-  // Begins an attempt: waits, with no transaction open, until no session seems to hold a conflicting lock.
+  // Begins an attempt: waits, with no transaction open, until no session seems to hold a conflicting lock. If only
+  // autovacuum is left, interrupts it.
   std::expected<void, Rejection> wait_until_free();
   // Takes the locks of that statement ahead of it, or limits its wait for them. Deferred.
   db::Sql<void> take_locks(std::size_t index);
@@ -54,12 +55,14 @@ class LockWaiter {
 
  private:
   struct Attempt {
-    Duration limit{0};         // the server's current lock timeout
-    bool own_limit = false;    // the migration has set its own
-    bool holds_locks = false;  // strong ones
+    Duration limit{0};                 // the server's current lock timeout
+    bool own_limit = false;            // the migration has set its own
+    bool holds_locks = false;          // strong ones
+    bool outwaits_autovacuum = false;  // on a table that only the statement itself can lock
   };
 
   db::Sql<db::LockSurvey> survey(db::TableLocking& locking);
+  db::Sql<Duration> interrupt_autovacuum(db::TableLocking& locking, const std::vector<db::LockHolder>& workers);
   void continue_without_survey(const db::SqlError& error);
   void report_holders(const std::vector<db::LockHolder>& holders);
   db::Sql<void> acquire(const std::vector<std::size_t>& strong);
@@ -82,8 +85,10 @@ class LockWaiter {
   const db::TargetOptions& options_ = session_.options();
   Duration patience_ = options_.lock_patience;
   db::LockRequest request_;
-  std::vector<db::FoundLock> found_;  // by the last survey
-  std::vector<std::size_t> refused_;  // indexes in request_, the most recently refused first
+  std::vector<db::FoundLock> found_;         // by the last survey
+  std::vector<db::FoundLock> unforeseen_;    // where an attempt waited for autovacuum, perhaps without a request
+  std::vector<std::size_t> refused_;         // indexes in request_, the most recently refused first
+  std::optional<std::size_t> last_refused_;  // the statement
   Attempt attempt_;
   bool reconnects_ = false;
   bool costly_ = false;  // an attempt has worked for longer than the lock timeout before it was refused

@@ -156,6 +156,8 @@ db::RunOptions StepReporter::run_options(const StepContext& context, std::string
   waits.stop = context.stop;
   if (yield == YieldPolicy::kWhileWaiting) waits.observe_within = session_.options().lock_timeout;
   if (yield == YieldPolicy::kToBlockedSessions) waits.observe_within = session_.options().yield_after;
+  // A retry is observed before its lock timeout ends it, to learn whether it waits for autovacuum.
+  if (attempt > 1 && waits.observe_within.count() == 0) waits.observe_within = session_.options().lock_timeout;
   if (attempt > 0) {
     waits.on_statement = [monitor, &step = context.step, attempt](std::size_t index) {
       monitor->start(step, index, attempt);

@@ -60,8 +60,10 @@ std::expected<void, Rejection> UnitRunner::run(std::size_t index, std::size_t en
 
     Rejection& refused = done.error();
     if (keeps_waiting && refused.error.kind == db::SqlError::Kind::kYielded) {
+      std::string vacuumed = std::move(refused.error.vacuumed_table);
       refused.error = db_.lock_timeout_error(
           "the statement blocked other sessions for longer than --lock-timeout while waiting for a lock");
+      refused.error.vacuumed_table = std::move(vacuumed);
       refused.error.coded = CodedMessage{"LOCK_WAIT_BLOCKED_OTHERS"};
     }
     if (keeps_waiting)

@@ -99,10 +99,6 @@ Sql<void> ChangeLog::prepare(const std::string& log, const ChangedTable& table, 
                      json::object{{"log", log}, {"relation", table.oid}, {"fresh", fresh_as_json(fresh)}});
 }
 
-Sql<void> ChangeLog::interrupt_autovacuum(const ChangedTable& table) {
-  return queue_block(db_, "interrupt autovacuum", json::object{{"relations", json::array{table.oid}}});
-}
-
 Sql<void> ChangeLog::arm(const std::string& log, const ChangedTable& table) {
   return queue_block(db_, "add trigger", json::object{{"log", log}, {"relation", table.oid}});
 }

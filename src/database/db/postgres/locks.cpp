@@ -10,12 +10,16 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "db/postgres/dependents.h"
+#include "db/postgres/keeping.h"
 #include "db/postgres/transactions.h"
 #include "db/quote.h"
 #include "db/shared_sql.h"
 
 namespace syzygy::db {
 namespace {
+
+// A vacuum that has not yielded is asked again after this, in case the server was only overloaded.
+constexpr Duration kInterruptAgain{30'000};
 
 constexpr migration::LockMode kAllModes[] = {
     migration::LockMode::kAccessShare,  migration::LockMode::kRowShare,
@@ -111,7 +115,7 @@ tree (n, oid, mode, partitions, certain, certain_below, depth) as (
   where partitions),
 found as (
   select n, t.oid, pg_catalog.max(mode) as mode, pg_catalog.bool_or(certain and c.relkind in ('r', 'p')) as certain,
-    pg_catalog.min(depth) as depth
+    pg_catalog.bool_or(c.relkind in ('r', 'p')) as lockable, pg_catalog.min(depth) as depth
   from tree t cross join lateral (select relkind from pg_catalog.pg_class where oid = t.oid offset 0) c
   group by n, t.oid)
 )";
@@ -122,8 +126,7 @@ tables (oid, conflicts) as (select oid, conflicts from found join (values {}) m 
 locks as (select * from pg_catalog.pg_locks)
 select l.virtualtransaction, coalesce(l.pid, 0), coalesce(a.application_name, ''), coalesce(a.state, ''),
   coalesce(extract(epoch from pg_catalog.clock_timestamp() - coalesce(a.xact_start, p.prepared))::bigint::text, ''),
-  t.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), coalesce(a.backend_type = 'autovacuum worker', false),
-  coalesce(a.query like '%(to prevent wraparound)%', false)
+  t.oid::pg_catalog.regclass::text, coalesce(p.gid, ''), {}
 {})";
 
 // Times are in milliseconds, and three settings carry the state from one block to the next.
@@ -187,31 +190,7 @@ std::string holders_in_found() {
   for (const migration::LockMode mode : kAllModes) {
     modes.push_back(fmt::format("({}, '{{{}}}'::text[])", static_cast<int>(mode), conflicting(mode)));
   }
-  return fmt::format(kHolders, fmt::join(modes, ", "), shared_sql("conflicting locks"));
-}
-
-void append_holders(const Rows& rows, std::vector<LockHolder>& holders) {
-  std::set<std::string> seen;
-  for (const LockHolder& holder : holders) seen.insert(holder.transaction);
-  for (const Row& row : rows) {
-    if (!seen.insert(row[0]).second) continue;
-    LockHolder holder;
-    holder.transaction = row[0];
-    holder.table = ascii_excerpt(row[5], 130);
-    const bool autovacuum = row[7] == "t";
-    holder.cancellable = autovacuum && row[8] != "t";
-    if (row[1] == "0") {
-      holder.blocker.session = "the prepared transaction " + ascii_excerpt(row[6], 200) +
-                               (row[4].empty() ? "" : " (for " + row[4] + " s)") +
-                               ", which needs COMMIT PREPARED or ROLLBACK PREPARED";
-    } else if (autovacuum) {
-      holder.blocker =
-          postgres_blocker({row[1], "autovacuum", holder.cancellable ? "" : "to prevent wraparound", row[4]});
-    } else {
-      holder.blocker = postgres_blocker({row[1], row[2], row[3], row[4]});
-    }
-    holders.push_back(std::move(holder));
-  }
+  return fmt::format(kHolders, fmt::join(modes, ", "), shared_sql("is autovacuum"), shared_sql("conflicting locks"));
 }
 
 }  // namespace
@@ -231,6 +210,35 @@ Blocker postgres_blocker(const Row& row) {
   blocker.session = "session " + row[0] + " (" + (row[1].empty() ? "no application_name" : ascii_excerpt(row[1], 63)) +
                     (row[2].empty() ? "" : ", " + row[2]) + (row[3].empty() ? "" : ", for " + row[3] + " s") + ")";
   return blocker;
+}
+
+Blocker autovacuum_blocker(const std::string& pid, bool prevents_wraparound) {
+  return postgres_blocker({pid, "autovacuum", prevents_wraparound ? "to prevent wraparound" : "", ""});
+}
+
+void PostgresLocks::append_holders(const Rows& rows, std::vector<LockHolder>& holders) const {
+  std::set<std::string> seen;
+  for (const LockHolder& holder : holders) seen.insert(holder.transaction);
+  for (const Row& row : rows) {
+    if (!seen.insert(row[0]).second) continue;
+    LockHolder holder;
+    holder.transaction = row[0];
+    holder.table = ascii_excerpt(row[5], 130);
+    if (row[1] == "0") {
+      holder.blocker.session = "the prepared transaction " + ascii_excerpt(row[6], 200) +
+                               (row[4].empty() ? "" : " (for " + row[4] + " s)") +
+                               ", which needs COMMIT PREPARED or ROLLBACK PREPARED";
+    } else if (row[7] == "t") {
+      // An ordinary role cannot see why a worker runs, but only one that prevents wraparound refuses to yield.
+      const auto asked = interrupted_.find(holder.transaction);
+      holder.prevents_wraparound = asked != interrupted_.end();
+      holder.cancellable = !holder.prevents_wraparound || since(asked->second) >= kInterruptAgain;
+      holder.blocker = autovacuum_blocker(row[1], holder.prevents_wraparound);
+    } else {
+      holder.blocker = postgres_blocker({row[1], row[2], row[3], row[4]});
+    }
+    holders.push_back(std::move(holder));
+  }
 }
 
 Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
@@ -254,7 +262,7 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
     const std::string found = fmt::format(kFound, fmt::join(selects, " union all "), shared_sql("partner keys"),
                                           static_cast<int>(migration::LockMode::kAccessExclusive));
     found_at.push_back(queries.size());
-    queries.push_back({found + "select n, oid, mode, certain from found order by n, depth, oid"});
+    queries.push_back({found + "select n, oid, mode, certain, lockable from found order by n, depth, oid"});
     queries.push_back({found + holders_in_found()});
   }
   queries.push_back({"rollback"});  // undoes the settings
@@ -270,7 +278,8 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
   for (const std::size_t at : found_at) {
     for (const Row& row : (*all)[at]) {
       survey.found.push_back({std::strtoull(row[0].c_str(), nullptr, 10), row[1],
-                              static_cast<migration::LockMode>(std::atoi(row[2].c_str())), row[3] == "t"});
+                              static_cast<migration::LockMode>(std::atoi(row[2].c_str())), row[3] == "t",
+                              row[4] == "t"});
     }
     append_holders((*all)[at + 1], survey.holders);
   }
@@ -300,22 +309,38 @@ Sql<std::optional<Blocker>> PostgresLocks::holder_of(const migration::Analysis& 
   if (names.empty()) return std::nullopt;
   auto rows = SYZYGY_TRY(db_.query(
       "select l.pid, coalesce(a.application_name, ''), coalesce(a.state, ''), "
-      "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, '') "
-      "from pg_catalog.pg_locks l join pg_catalog.pg_stat_activity a on a.pid = l.pid "
-      "where l.locktype = 'relation' and l.granted and l.pid <> pg_catalog.pg_backend_pid() and l.relation in "
-      "(select pg_catalog.to_regclass(name) from pg_catalog.unnest(pg_catalog.string_to_array($1, E'\\n')) name) "
-      "order by a.xact_start limit 1",
+      "coalesce(extract(epoch from pg_catalog.clock_timestamp() - a.xact_start)::bigint::text, ''), "
+      "l.virtualtransaction, " +
+          shared_sql("is autovacuum") +
+          " from pg_catalog.pg_locks l join pg_catalog.pg_stat_activity a on a.pid = l.pid "
+          "where l.locktype = 'relation' and l.granted and l.pid <> pg_catalog.pg_backend_pid() and l.relation in "
+          "(select pg_catalog.to_regclass(name) from pg_catalog.unnest(pg_catalog.string_to_array($1, E'\\n')) name) "
+          "order by a.xact_start limit 1",
       {names}));
   if (rows.empty()) return std::nullopt;
-  return postgres_blocker(rows.front());
+  const Row& row = rows.front();
+  return row[5] == "t" ? autovacuum_blocker(row[0], interrupted_.contains(row[4])) : postgres_blocker(row);
 }
 
-void PostgresLocks::end_autovacuum(int pid) {
-  // If it has ended meanwhile, the pid may belong to another session.
-  static_cast<void>(
-      db_.query("select pg_catalog.pg_cancel_backend(pid) from pg_catalog.pg_stat_activity where pid = $1::int "
-                "and backend_type = 'autovacuum worker'",
-                {std::to_string(pid)}));
+Sql<Duration> PostgresLocks::interrupt_autovacuum(const std::vector<FoundLock>& tables,
+                                                  const std::vector<LockHolder>& workers, const std::stop_token& stop) {
+  std::set<std::string> oids;
+  for (const FoundLock& found : tables) {
+    if (conflict(found.mode, migration::LockMode::kShareUpdateExclusive)) oids.insert(found.table);
+  }
+  const auto interrupt = [&]() -> Sql<Rows> {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(set_request(db_, fmt::format(R"({{"relations": [{}]}})", fmt::join(oids, ", "))));
+    RunOptions options;
+    options.stop = stop;
+    SYZYGY_TRY(db_.run(shared_block("interrupt autovacuum"), options));
+    return db_.query(kBlockResultQuery);
+  };
+  const auto answer = interrupt();
+  db_.rollback();
+  if (!answer) return std::unexpected(answer.error());
+  for (const LockHolder& worker : workers) interrupted_[worker.transaction] = Steady::now();
+  return Duration{std::strtoll(answer->front().front().c_str(), nullptr, 10)};
 }
 
 Sql<void> PostgresLocks::acquire(const std::vector<FoundLock>& tables, const LockBudget& budget, const Origin& origin) {

@@ -22,6 +22,8 @@ constexpr Duration kWatchMax{1'000};
 // A longer step is sent in several messages, because the server keeps the parse trees of a whole message in memory.
 constexpr std::size_t kMessageBytesMax = std::size_t{16} << 20;
 
+constexpr std::string_view kKeepsSession = "syzygy.keeps_session";  // set by keeps_session=true in the URL
+
 constexpr Origin kOfBegin{Origin::Part::kBegin};
 constexpr Origin kOfCommit{Origin::Part::kCommit};
 
@@ -75,7 +77,8 @@ auto PostgresTransactions::on_session(Call call) -> decltype(call()) {
   if (!connected()) return not_connected();
   auto result = call();
   if (!result && result.error().kind == SqlError::Kind::kLost) {
-    if (!pooled_) lost_backend_ = backend_;
+    // Behind any proxy, the backend may go on to serve another client.
+    if (!pooled_ && !asks_for(kKeepsSession)) lost_backend_ = backend_;
     disconnect();
   }
   return result;
@@ -162,7 +165,8 @@ Result<void> PostgresTransactions::connect() {
                                                            .report_after = options_.report_after}));
   }
 
-  const std::string pooled = "pg_catalog.pg_backend_pid() <> " + std::to_string(session_->announced_pid());
+  const std::string pooled =
+      asks_for(kKeepsSession) ? "false" : "pg_catalog.pg_backend_pid() <> " + std::to_string(session_->announced_pid());
   std::vector<std::string> statements{
       "begin",
       "select " + pooled +
@@ -215,6 +219,7 @@ Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional
   const auto began = Steady::now();
   bool follows = false;
   std::optional<Steady::time_point> not_running;
+  std::string vacuumed_table;
   const auto on_turn = [&](Duration silent) {
     using Verdict = LongWait::Verdict;
     if (!follows && since(began) >= std::min(subject.every, kWatchAfter) + latency()) {
@@ -235,10 +240,12 @@ Sql<void> PostgresTransactions::watched(const RunOptions& options, std::optional
       return std::min(since(*not_running), silent) > options_.lease ? Verdict::kLost : Verdict::kUnknown;
     }
     not_running.reset();
+    if (seen->ahead) vacuumed_table = seen->vacuumed_table;
     if (options.on_status && options.on_status(*seen)) return Verdict::kYield;
     return seen->unavailable.empty() ? Verdict::kRunning : Verdict::kUnknown;
   };
   auto done = call({options, on_turn, abandon_after});
+  if (!done) done.error().vacuumed_table = std::move(vacuumed_table);
   if (options_.yield_after.count() == 0) watch_.reset();
   if (watch_ && follows) watch_->follow(std::nullopt);
   return done;

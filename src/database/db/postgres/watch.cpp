@@ -10,6 +10,7 @@
 #include "db/pacing.h"
 #include "db/postgres/estimate.h"
 #include "db/postgres/locks.h"
+#include "db/shared_sql.h"
 
 namespace syzygy::db {
 namespace {
@@ -77,6 +78,12 @@ class StatementObserver {
     if (!ahead.empty()) {
       seen.ahead = postgres_blocker(ahead.front());
       if (seen.ahead->pid == 0) seen.ahead->session = "a prepared transaction";
+      const auto vacuums = SYZYGY_TRY(session.one(expanded_sql("awaited autovacuum"), {pid_}));
+      if (!vacuums.empty()) {
+        const Row& vacuum = vacuums.front();
+        seen.vacuumed_table = vacuum[0];
+        seen.ahead = autovacuum_blocker(vacuum[1], vacuum[2] == "t");
+      }
     }
 
     const auto progress = SYZYGY_TRY(session.one(kProgress, {pid_}));
