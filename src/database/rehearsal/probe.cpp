@@ -1,5 +1,7 @@
 #include "rehearsal/probe.h"
 
+#include <cstdlib>
+
 #include "applier/repeat.h"
 #include "db/pacing.h"
 #include "db/postgres/reading.h"
@@ -31,7 +33,10 @@ bool needs_lock_samples(const migration::PlannedStep& step) {
 
 }  // namespace
 
-bool Probe::reaches_other_systems() { return value_of({db::shared_sql("reaches other systems")}) == "t"; }
+bool Probe::reaches_other_systems() {
+  return value_of({db::shared_sql("reaches other systems")}) == "t" ||
+         value_of({db::shared_sql("has subscriptions")}) == "t";
+}
 
 void Probe::begin(const migration::PlannedStep& step) {
   sampler_ = {};
@@ -63,7 +68,8 @@ void Probe::finish(db::Counted& counted, applier::StepReport& step) {
   };
   add_fates_and_locks(*before_, *after, counted.locks, has_at_most, step);
   step.caveats.erase(applier::Caveat::kTruncated);  // those tables are named as emptied
-  step.wal_bytes = after->wal_position - std::min(after->wal_position, before_->wal_position);
+  if (before_->wal_position && after->wal_position)
+    step.wal_bytes = *after->wal_position - std::min(*after->wal_position, *before_->wal_position);
 }
 
 std::optional<std::string> Probe::value_of(const db::Query& query) {
@@ -76,7 +82,10 @@ std::optional<std::string> Probe::value_of(const db::Query& query) {
 }
 
 std::optional<TableStates> Probe::read_states() {
-  return read_table_states(value_of({db::expanded_sql("table states")}).value_or(""));
+  auto states = read_table_states(value_of({db::expanded_sql("table states")}).value_or(""));
+  const auto position = value_of({db::shared_sql("wal position")});
+  if (states && position) states->wal_position = std::strtoull(position->c_str(), nullptr, 10);
+  return states;
 }
 
 void Probe::sample_locks(const std::stop_token& stop) {

@@ -58,7 +58,6 @@ std::optional<TableStates> read_table_states(std::string_view json) {
   TableStates states;
   states.tracked = db::reading::member(tree.root(), "tracked").is_true();
   states.next_transaction = number_in(tree.root(), "xid");
-  states.wal_position = number_in(tree.root(), "wal");
   for (const migration::JsonValue& table : db::reading::member(tree.root(), "tables"))
     states.tables[number_in(table, "oid")] = table_state_of(table);
   return states;

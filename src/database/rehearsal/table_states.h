@@ -28,7 +28,7 @@ struct TableStates {
   std::map<db::RelationId, TableState> tables;
   bool tracked = false;  // otherwise TableState::written means nothing
   std::uint64_t next_transaction = 0;
-  std::uint64_t wal_position = 0;
+  std::optional<std::uint64_t> wal_position;  // from the query "wal position", which the server may refuse
 };
 
 // From the result of the query "table states".

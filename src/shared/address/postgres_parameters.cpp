@@ -43,6 +43,11 @@ constexpr std::array kKnown = {
     Known{"extra_float_digits", {What::kSetting, "extra_float_digits"}},
     Known{"readonly=true", {What::kSetting, "default_transaction_read_only"}},
 
+    // Syzygy's own. A proxy announces a process ID of its own, as a pooler does, even if it keeps the session.
+    Known{"keeps_session=true", {What::kSetting, "syzygy.keeps_session"}},
+    Known{"keeps_session=false", {}},
+    Known{"keeps_session", {What::kElsewhere, "write keeps_session=true or keeps_session=false"}},
+
     // Aliases of libpq keywords.
     Known{"applicationname", {What::kKeyword, "application_name"}},
     Known{"connecttimeout", {What::kKeyword, "connect_timeout"}},

@@ -23,7 +23,7 @@ def comparing_tables(db: Postgres, report: StepReport, holds: Mapping[int, Hold]
     finally:
         try:
             last_wal, after = _states(db)
-            report.wal_bytes = last_wal - first_wal
+            report.wal_bytes = None if first_wal is None or last_wal is None else last_wal - first_wal
         except (DatabaseError, InterfaceError):
             after = before
             report.caveats.add(Caveat.INCOMPLETE)
@@ -36,9 +36,12 @@ def comparing_tables(db: Postgres, report: StepReport, holds: Mapping[int, Hold]
                 _note_lock(report.table(root), hold)
 
 
-def _states(db: Postgres) -> Tuple[int, Dict[int, _State]]:
-    states = json.loads(db.value(statement("table states")))
-    return states["wal"], {state["oid"]: state for state in states["tables"]}
+def _states(db: Postgres) -> Tuple[Optional[int], Dict[int, _State]]:
+    states = {state["oid"]: state for state in json.loads(db.value(statement("table states")))["tables"]}
+    try:
+        return int(db.value(statement("wal position"))), states
+    except DatabaseError:
+        return None, states
 
 
 def _note_storage(table: TableReport, old: _State, new: Optional[_State]) -> None:

@@ -74,8 +74,14 @@ select pg_catalog.to_regnamespace('syzygy_rehearsal') is not null
 
 --- reaches other systems
 select exists (select from pg_catalog.pg_foreign_server) or exists (select from pg_catalog.pg_extension where extname = 'dblink')
-  or exists (select from pg_catalog.pg_subscription where subenabled
-    and subdbid = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()))
+
+--- has subscriptions
+-- This and the next statement stand alone, because some managed services refuse them. The caller ignores their errors.
+select exists (select from pg_catalog.pg_subscription where subenabled
+  and subdbid = (select oid from pg_catalog.pg_database where datname = pg_catalog.current_database()))
+
+--- wal position
+select (pg_catalog.pg_current_wal_insert_lsn() - '0/0')::bigint
 
 --- blocking locks
 -- The locks in this database that block writes, of this session if $1 and otherwise of the others. "locks" has [OID, mode,
@@ -95,7 +101,6 @@ where locktype = 'relation' and granted and (pid = pg_catalog.pg_backend_pid()) 
 select pg_catalog.json_build_object(
   'tracked', pg_catalog.current_setting('track_counts')::boolean,
   'xid', pg_catalog.pg_snapshot_xmax(pg_catalog.pg_current_snapshot())::text,
-  'wal', (pg_catalog.pg_current_wal_insert_lsn() - '0/0')::bigint,
   'tables', coalesce(pg_catalog.json_agg(state), '[]'))::text
 from (
   select c.oid::bigint as oid, (pg_catalog.pg_identify_object(c.tableoid, c.oid, 0)).identity as name, {counted table}::bigint as root,

@@ -28,7 +28,8 @@ class Diagnostics {
       found("pooler", false,
             "the connection goes through a pooler: non-transactional steps (CREATE INDEX CONCURRENTLY) run unfenced, "
             "and wrapped tools get no session settings",
-            "set --database to the server's own address instead of the pooler's");
+            "set --database to the server's own address instead of the pooler's; if it keeps each session, as Neon's "
+            "direct endpoint does, add keeps_session=true to the URL");
     } else {
       found("pooler", true, "none: this is a direct connection");
     }

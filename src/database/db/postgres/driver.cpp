@@ -133,7 +133,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   [[nodiscard]] std::string why_no_step_lock() const override {
     if (!pooled()) return "";
-    return "the connection goes through a pooler, which cannot hold a session lock";
+    return "the connection goes through a pooler, which cannot hold a session lock (if it keeps each session, add "
+           "keeps_session=true to the URL)";
   }
 
   Sql<bool> try_step_lock(StepLock mode) override {
@@ -365,7 +366,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
     return advice_on_own_query(*this, error, options_.schema, asks_for("statement_timeout"));
   }
   std::string advice(const SqlError& error, const migration::Analysis& analysis, bool atomic) override {
-    return advice_on_statement(*this, error, analysis, atomic, asks_for("statement_timeout"));
+    // Through a pooler, the URL's settings reach only transactions.
+    return advice_on_statement(*this, error, analysis, atomic, asks_for("statement_timeout") && (atomic || !pooled()));
   }
 
   std::vector<Finding> diagnose() override {
