@@ -72,9 +72,9 @@ TEST_F(StepsFiles, TheFirstVersionIsRead) {
   EXPECT_EQ(file.steps[1].undo.obstacle, "changes the data of table t");
 }
 
-TEST_F(StepsFiles, AnUnrelatedFileWithThatExtensionIsIgnored) {
+TEST_F(StepsFiles, AnUnrelatedFileIsIgnoredUnlessItHasAMigrationsName) {
   root_.write("2_drop.sql", kSplitSource);
-  root_.write("2_drop.steps", "Tell the analysts first.\n");
+  root_.write("release.steps", "Tell the analysts first.\n");
   EXPECT_FALSE(has_steps_files(read()));
 }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -14,10 +15,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kStepWordsBytesMax = 100;  // in a name, whose length the daemon limits
-
-bool is_steps_entry(const std::pair<const std::string, std::string>& entry) {
-  return may_be_steps_file(entry.first) && has_steps_header(entry.second);
-}
 
 // "rename_name (backfill column full_name of table users)"
 std::string name_of_step(const Migration& whole, const GeneratedStep& step) {
@@ -84,11 +81,11 @@ std::vector<Migration> with_steps(std::vector<Migration> written, const std::vec
 
 void take_steps_files(const Listing& listing, Dialect dialect, std::vector<Migration>& migrations) {
   std::map<std::string, std::pair<std::string, const std::string*>> by_source;  // the path and bytes of its steps
-  if (std::ranges::none_of(listing.others, is_steps_entry)) return;
+  if (std::ranges::none_of(std::views::keys(listing.others), may_be_steps_file)) return;
   for (const SourceFile& file : listing.files) {
     for (const bool hidden : {false, true}) {
       const auto found = listing.others.find(steps_file_name(file.name, hidden));
-      if (found == listing.others.end() || !is_steps_entry(*found)) continue;
+      if (found == listing.others.end()) continue;
       by_source.try_emplace(file.path.string(), (listing.path / found->first).string(), &found->second);
     }
   }
@@ -154,7 +151,7 @@ std::vector<OrphanedSteps> orphaned_steps(const Listing& listing, const SourceOp
   std::vector<OrphanedSteps> orphans;
   for (const auto& entry : listing.others) {
     const std::string path = (listing.path / entry.first).string();
-    if (!is_steps_entry(entry) || owned.contains(path)) continue;
+    if (!may_be_steps_file(entry.first) || !has_steps_header(entry.second) || owned.contains(path)) continue;
     const std::string message = sanitize_line(path) +
                                 ": the migration of this steps file is gone. If it was renamed, rename this file "
                                 "with it. Otherwise remove this file: rm " +

@@ -70,9 +70,11 @@ struct StepsFile {
 
 // "0042_rename.up.sql" -> "0042_rename.steps". A `hidden` one begins with a dot, for a tool that runs every other file.
 std::string steps_file_name(std::string_view migration_file, bool hidden);
-// By the name alone; has_steps_header() tells such a file from an unrelated one.
+// By the name alone. Beside its migration, such a file is never ignored, whatever it contains.
 bool may_be_steps_file(std::string_view name);
 bool has_steps_header(std::string_view bytes);
+// Whether `split` may overwrite it: it is a steps file, what is left of one, or blank.
+bool is_replaceable_by_steps(std::string_view bytes);
 
 // The checksum of the migration for which the file was written; empty if the file does not say.
 std::string source_of_steps(std::string_view bytes);

@@ -41,6 +41,21 @@ class Writing(StepsTest):
         self.ends(0, project.run("split", "migrations/0003_drop.sql"))
         self.ends(0, project.run(*CHECK))
 
+    def test_an_empty_or_damaged_steps_file_is_refused_until_it_is_written_again(self):
+        project = self.started()
+        self.split(project, INDEX)
+        steps = (project.root / STEPS).read_bytes()
+        for damaged in (b"", b"\0" * 64, steps[:20], steps[:100], steps.replace(b"\n", b"\r")):
+            with self.subTest(damaged[:30]):
+                (project.root / STEPS).write_bytes(damaged)
+                refusal = self.ends(65, project.run(*LOCAL), "the steps file cannot be read")
+                self.ends(0, project.shell(self.suggestion(refusal, "split")))
+                self.assertEqual((project.root / STEPS).read_bytes(), steps)
+        (project.root / STEPS).write_text("Tell the analysts first.\n")
+        self.ends(65, project.run(*LOCAL), "move it away")
+        self.ends(65, project.run("split", SOURCE), "is not a steps file")
+        self.assertEqual(project.sql("SELECT to_regclass('users_visits')"), [(None,)])
+
     def test_a_column_added_if_not_exists_keeps_its_constraints(self):
         for constraint in ("CHECK (boss > 0)", "REFERENCES users"):
             with self.subTest(constraint):
