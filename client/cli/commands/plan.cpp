@@ -35,7 +35,8 @@ json::object work_as_json(const migration::PlannedStep& step) {
                    {"skips_triggers", backfill->triggers != migration::Triggers::kFire},
                    {"may_fire_triggers", backfill->triggers != migration::Triggers::kSkip}});
   } else if (const auto* const check = std::get_if<migration::Validation>(&work.statement)) {
-    object.insert({{"table", check->table}, {"name", check->name}, {"check", check->check}, {"hint", check->hint}});
+    object.insert({{"table", check->table}, {"name", check->name}, {"hint", check->hint}});
+    object[check->is_foreign_key ? "foreign_key" : "check"] = check->check;
   }
   const bool is_index = work.kind == StepKind::kCreateIndex || work.kind == StepKind::kDropIndex;
   for (std::size_t i = 0; i < step.statements.size() && !step.step.atomic; ++i) {

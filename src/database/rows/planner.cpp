@@ -108,8 +108,8 @@ class RowPlanner {
   // ---- what `split` writes
 
   void follow_validation(const migration::Validation& validation) {
-    const std::string plain =
-        fmt::format("ALTER TABLE {} ADD CONSTRAINT {} CHECK {}", validation.table, validation.name, validation.check);
+    const std::string plain = fmt::format("ALTER TABLE {} ADD CONSTRAINT {} {} {}", validation.table, validation.name,
+                                          validation.keyword(), validation.check);
     const migration::Analysis analysis = migration::analyze_statement(kPostgres, plain);
     const Action& added = analysis.actions.front();
     if (added.part.ends_with("_verify") && bridges_.named_in(added.object, validation.check) != nullptr) return;

@@ -34,7 +34,7 @@ StepWork recognized_work(std::span<const Statement> statements, const SharedAnal
   if (work.size() == 1) {
     const std::string& text = statements[work.front()].text;
     if (auto backfill = read_backfill(text)) return {StepKind::kBackfill, std::move(*backfill)};
-    if (auto validation = read_validation(text)) return {StepKind::kVerify, std::move(*validation)};
+    if (auto validation = read_validation(text)) return {kind_of(*validation), std::move(*validation)};
   }
   return {kind_by_analysis(analyses[work.front()])};
 }

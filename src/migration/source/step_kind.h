@@ -22,10 +22,14 @@ enum class StepKind : std::uint8_t {
   kMaintenance,    // ANALYZE, or VALIDATE CONSTRAINT of what the rows are known to satisfy; can be rerun
   kNoTransaction,  // any other statements that each commit by themselves
   kBatches,        // one UPDATE or DELETE of the author's, with -- syzygy:backfill locked
+  kVerifyKey,      // as kVerify, for a foreign key
 };
 
-inline constexpr std::array<std::string_view, 8> kStepKindNames = {
-    "transaction", "create-index", "drop-index", "backfill", "verify", "maintenance", "no-transaction", "batches"};
+inline constexpr std::array<std::string_view, 9> kStepKindNames = {"transaction",    "create-index", "drop-index",
+                                                                   "backfill",       "verify",       "maintenance",
+                                                                   "no-transaction", "batches",      "verify-key"};
+
+constexpr bool verifies(StepKind kind) { return kind == StepKind::kVerify || kind == StepKind::kVerifyKey; }
 
 constexpr std::string_view to_string(StepKind kind) { return kStepKindNames.at(static_cast<std::size_t>(kind)); }
 

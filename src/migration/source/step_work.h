@@ -17,10 +17,14 @@ namespace syzygy::migration {
 // A statement that the applier runs in its own way: in batches, or with each of its parts behind the fence.
 using TypedStatement = std::variant<std::monostate, Backfill, Validation>;
 
+inline StepKind kind_of(const Validation& validation) {
+  return validation.is_foreign_key ? StepKind::kVerifyKey : StepKind::kVerify;
+}
+
 // The kind is that of the first statement that is not a setting. Statements of kMaintenance may follow an index.
 struct StepWork {
   StepKind kind = StepKind::kTransaction;
-  TypedStatement statement = {};  // of kBackfill and kVerify
+  TypedStatement statement = {};  // of kBackfill, kVerify and kVerifyKey
 
   friend bool operator==(const StepWork&, const StepWork&) = default;
 };

@@ -24,6 +24,8 @@ using Clauses = std::array<std::string, 3>;
 using Keywords = std::array<std::string_view, 3>;
 constexpr Keywords kBackfillKeywords = {"UPDATE ", "  SET ", "  WHERE "};
 constexpr Keywords kVerifyKeywords = {"ALTER TABLE ", "  ADD CONSTRAINT ", "  CHECK "};
+constexpr Keywords kVerifyKeyKeywords = {"ALTER TABLE ", "  ADD CONSTRAINT ", "  FOREIGN KEY "};
+constexpr std::string_view kVerifyKeyDirective = "verify-key";
 
 // ---- directives
 
@@ -150,6 +152,17 @@ Directive directive_for(const Backfill& backfill) {
   return directive;
 }
 
+Directive directive_for(const Validation& validation) {
+  return {std::string(validation.is_foreign_key ? kVerifyKeyDirective : "verify")};
+}
+
+// The clauses that follow the directive of a typed statement; null for any other directive.
+const Keywords* keywords_after(const Directive& directive) {
+  if (directive.name == "backfill") return &kBackfillKeywords;
+  if (directive.name == "verify") return &kVerifyKeywords;
+  return directive.name == kVerifyKeyDirective ? &kVerifyKeyKeywords : nullptr;
+}
+
 // With its semicolon. REQUIRES: a Backfill or a Validation.
 std::string sql_of(const TypedStatement& statement, const Directive& directive) {
   const auto* const backfill = std::get_if<Backfill>(&statement);
@@ -172,7 +185,7 @@ std::size_t append_typed(std::string_view text, const TypedStatement& statement,
                          std::vector<Section>& definitions) {
   if (std::holds_alternative<std::monostate>(statement)) return 0;
   const auto* const backfill = std::get_if<Backfill>(&statement);
-  Directive directive = backfill != nullptr ? directive_for(*backfill) : Directive{"verify"};
+  Directive directive = backfill != nullptr ? directive_for(*backfill) : directive_for(std::get<Validation>(statement));
   if (backfill != nullptr && !text.starts_with(sql_of(statement, directive))) directive.words.emplace_back(kPrefixed);
   const std::string sql = sql_of(statement, directive);
   if (!text.starts_with(sql)) return 0;
@@ -185,7 +198,7 @@ std::size_t append_typed(std::string_view text, const TypedStatement& statement,
     const auto& validation = std::get<Validation>(statement);
     if (!validation.hint.empty()) directive.options["hint"] = define_hint(validation.hint, definitions);
     lines.push_back("@" + text_of(directive));
-    append_clauses(kVerifyKeywords, {validation.table, validation.name, validation.check}, lines);
+    append_clauses(*keywords_after(directive), {validation.table, validation.name, validation.check}, lines);
   }
   return sql.size() + comment.size() + 1;
 }
@@ -266,7 +279,7 @@ Parsed<Expansion> Expander::expand(const Section& section) {
       return std::unexpected("line " + std::to_string(number) + " " + why);
     };
     std::string text;
-    if (directive && (directive->name == "backfill" || directive->name == "verify")) {
+    if (directive && keywords_after(*directive) != nullptr) {
       auto statement = typed(*directive, section.lines, next);
       if (!statement) return refuse(statement.error());
       text = sql_of(*statement, *directive) + directive->option("then") + "\n";
@@ -310,14 +323,13 @@ Parsed<std::string> Expander::included(const Directive& include, std::size_t dep
 }
 
 Parsed<TypedStatement> Expander::typed(const Directive& directive, const Lines& lines, std::size_t& next) {
-  const bool is_backfill = directive.name == "backfill";
-  const auto clauses = read_clauses(is_backfill ? kBackfillKeywords : kVerifyKeywords, lines, next);
+  const auto clauses = read_clauses(*keywords_after(directive), lines, next);
   if (!clauses) return std::unexpected("is not followed by its statement");
-  if (is_backfill) {
+  if (directive.name == "backfill") {
     if (auto backfill = backfill_of(directive, *clauses)) return std::move(*backfill);
     return std::unexpected("is not understood");
   }
-  Validation validation{(*clauses)[0], (*clauses)[1], (*clauses)[2], ""};
+  Validation validation{(*clauses)[0], (*clauses)[1], (*clauses)[2], "", directive.name == kVerifyKeyDirective};
   if (const std::string name = directive.option("hint"); !name.empty()) {
     const auto hint = included({"include", {name}}, 1);
     if (!hint) return std::unexpected(hint.error());

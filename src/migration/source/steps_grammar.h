@@ -11,6 +11,7 @@
 //   @include NAME WORD...: REMARK    the definition of that name, with the words in place of {1} to {9}
 //   @backfill OPTION...              backfill_sql() of the next lines: UPDATE table / SET ... / WHERE ...;
 //   @verify hint=NAME                validation_sql() of the next lines: ALTER TABLE t / ADD CONSTRAINT c / CHECK ...;
+//   @verify-key hint=NAME            the same, with FOREIGN KEY in place of CHECK
 //   @+TEXT                           continues one of those lines
 //   @@TEXT                           TEXT, whatever it is
 //

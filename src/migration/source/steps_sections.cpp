@@ -34,8 +34,8 @@ std::string head_of_step(const Directive& marker) {
 // ---- reading
 
 bool fits_kind(const StepWork& work) {
-  return std::holds_alternative<Backfill>(work.statement) == (work.kind == StepKind::kBackfill) &&
-         std::holds_alternative<Validation>(work.statement) == (work.kind == StepKind::kVerify);
+  if (const auto* const validation = std::get_if<Validation>(&work.statement)) return work.kind == kind_of(*validation);
+  return std::holds_alternative<Backfill>(work.statement) == (work.kind == StepKind::kBackfill) && !verifies(work.kind);
 }
 
 Parsed<Script> script_in(Dialect dialect, const steps_grammar::Section& section, Expansion body,

@@ -448,6 +448,25 @@ class ApplyingTest(OnlineTest):
         self.assertEqual(self.indexes(), {"one_note": True})
         self.assert_nothing_is_left()
 
+    def test_a_foreign_key_that_fails_its_validation_rejects_no_insert(self) -> None:
+        self.converted('migrations.AddField("Order", "parent", models.ForeignKey("Order", models.PROTECT, default=9999))')
+        self.assertIn("the application can still write", self.manage("migrate", code=1))
+        self.execute("INSERT INTO shop_order (note) VALUES ('old code'); INSERT INTO shop_order (id) VALUES (9999)")
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT convalidated FROM pg_constraint WHERE conname ~ '^shop_order_parent_id'"), [(True,)])
+        self.assert_nothing_is_left()
+
+    def test_a_key_that_stays_is_removed_and_added_again_as_the_error_advises(self) -> None:
+        key = "ADD parent bigint DEFAULT 9999, ADD CONSTRAINT its_parent FOREIGN KEY (parent) REFERENCES shop_order NOT VALID"
+        self.execute(f"ALTER TABLE shop_order {key}")
+        self.converted(f'{INDEX}, migrations.RunSQL("ALTER TABLE shop_order VALIDATE CONSTRAINT its_parent", "")', "--stage=pre_deploy")
+        failure = self.manage("migrate", code=1)
+        self.assertIn("writes can be failing now", failure)
+        drop, add = re.findall(r"(?m): (ALTER TABLE shop_order (?:DROP|ADD) .*;)$", failure)[-2:]
+        self.execute(f"{drop} INSERT INTO shop_order (note) VALUES ('old code')")
+        self.execute(f"INSERT INTO shop_order (id) VALUES (9999); {add}")
+        self.manage("migrate")
+
     def test_a_generated_block_waits_outside_the_lock_queue(self) -> None:
         self.converted(RENAME)
         with self.postgres.connect(self.shop.database) as report:

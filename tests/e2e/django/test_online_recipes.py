@@ -64,6 +64,7 @@ class RecipesTest(unittest.TestCase):
             Step(Kind.DROP_INDEX, "Drop", "DROP INDEX CONCURRENTLY i;", index="i"),
             typed_step("Fill", Backfill("t", "a = (SELECT 1\n  WHERE b)", "a IS NULL\n\n", SKIP_TRIGGERS), ""),
             replace(typed_step("Verify", Verification("t", "k", "(a > 0)", "a\n@b")), deferred=True),
+            typed_step("Verify a key", Verification("t", "f", "(a) REFERENCES u", is_foreign_key=True)),
         ]
         file = StepsFile(steps, [AssumedName("t_a_key", "t", ["a"], "unique", [])], ["rewrite-type"], "0123")
         for version in (1, 2):

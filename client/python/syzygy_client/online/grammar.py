@@ -10,7 +10,11 @@ from typing import Dict, Iterator, List, NamedTuple, Sequence, Union
 _SECTION = re.compile(r'-- syzygy:(?=(?:step|undo|irreversible|define)(?:[ ":=]|$))')
 _ARGUMENT = re.compile(r' +([^ ":=]+)(?:=("(?:[^"\\]|\\.)*"|[^ ":=]*))?')
 _INCLUDE_DEPTH_MAX = 2
-_KEYWORDS = {"backfill": ("UPDATE ", "  SET ", "  WHERE "), "verify": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  CHECK ")}
+_KEYWORDS = {
+    "backfill": ("UPDATE ", "  SET ", "  WHERE "),
+    "verify": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  CHECK "),
+    "verify-key": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  FOREIGN KEY "),
+}
 SKIP_TRIGGERS, SKIP_TRIGGERS_IF_ALLOWED = "skip-triggers", "skip-triggers-if-allowed"
 _SKIPPING_TRIGGERS = """DO $syzygy$
     BEGIN
@@ -38,13 +42,14 @@ class Backfill(NamedTuple):
 class Verification(NamedTuple):
     table: str
     name: str
-    check: str
+    check: str  # what follows CHECK or FOREIGN KEY
     hint: str = ""
+    is_foreign_key: bool = False
 
     def sql(self) -> str:
-        alter = f"ALTER TABLE {self.table}"
+        alter, keyword = f"ALTER TABLE {self.table}", "FOREIGN KEY" if self.is_foreign_key else "CHECK"
         return (
-            f"{alter} DROP CONSTRAINT IF EXISTS {self.name};\n{alter} ADD CONSTRAINT {self.name} CHECK {self.check} NOT VALID;\n"
+            f"{alter} DROP CONSTRAINT IF EXISTS {self.name};\n{alter} ADD CONSTRAINT {self.name} {keyword} {self.check} NOT VALID;\n"
             f"{alter} VALIDATE CONSTRAINT {self.name};"
         )
 
@@ -81,7 +86,7 @@ def lines_for_typed(statement: TypedStatement, hint_name: str) -> List[str]:
     if isinstance(statement, Backfill):
         directive = Directive("backfill", [statement.triggers] * bool(statement.triggers), {})
     else:
-        directive = Directive("verify", [], {"hint": hint_name} if statement.hint else {})
+        directive = Directive("verify-key" if statement.is_foreign_key else "verify", [], {"hint": hint_name} if statement.hint else {})
     clauses = (keyword + clause.replace("\n", "\n@+") for keyword, clause in zip(_KEYWORDS[directive.name], statement))
     return ("\n".join([f"@{directive}", *clauses]) + ";").split("\n")
 
@@ -116,7 +121,7 @@ class Document:
         if directive.name == "backfill":
             return Backfill(table, second, third, "".join(directive.words[:1]))
         hint = [f"@include {directive.options['hint']}"] if "hint" in directive.options else []
-        return Verification(table, second, third, "\n".join(self._expanded(hint, 0)))
+        return Verification(table, second, third, "\n".join(self._expanded(hint, 0)), directive.name == "verify-key")
 
     def _expanded(self, lines: Sequence[str], depth: int) -> Iterator[str]:
         for line in lines:

@@ -51,9 +51,10 @@ def _step(title: str, sql: str, down: Optional[str], work: Mapping[str, Any]) ->
     if kind == Kind.BACKFILL.value:
         triggers = "" if not work["skips_triggers"] else SKIP_TRIGGERS_IF_ALLOWED if work["may_fire_triggers"] else SKIP_TRIGGERS
         return typed_step(title, Backfill(work["table"], work["set"], work["where"], triggers), down)
-    if kind == Kind.VERIFY.value:
+    if kind in (Kind.VERIFY.value, Kind.VERIFY_KEY.value):
         hint = work["hint"].partition("To abandon ")[0].rstrip()  # the runner gives its own command
-        return typed_step(title, Verification(work["table"], work["name"], work["check"], hint), down)
+        is_key = kind == Kind.VERIFY_KEY.value
+        return typed_step(title, Verification(work["table"], work["name"], work["foreign_key" if is_key else "check"], hint, is_key), down)
     if "index" in work:
         return Step(Kind(kind), title, f"{sql};", down, table=work.get("table", ""), index=work["index"])
     if fill := _FILL.fullmatch(sql):

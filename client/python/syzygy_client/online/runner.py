@@ -30,6 +30,7 @@ from .names import with_live_names
 from .position import Position, Reached
 from .step import Kind, Step
 from .steps_file import StepsError, load
+from .unvalidated import unvalidated_hints
 
 BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writer waits for one of its rows
 BATCH_PAGES = (4, 200)
@@ -81,6 +82,7 @@ class Runner:
             Kind.DROP_INDEX: self._drop_index,
             Kind.BACKFILL: self._backfill,
             Kind.VERIFY: self._verify,
+            Kind.VERIFY_KEY: self._verify,
         }
         corrected = step_corrector(self._migration, self._connection)
         activity = activity_of(self._connection)
@@ -145,7 +147,7 @@ class Runner:
 
     def _verify(self, step: Step) -> None:
         drop, add, validate = statement_texts(step.sql)
-        with self._begun(lambda: self._execute(drop)):  # left in place, it would reject updates of the rows that violate it
+        with self._begun(lambda: self._execute(drop)):  # left in place, it would reject the writes that violate it
             with transaction.atomic(using=self._connection.alias):
                 self._execute(f"{drop};\n{add}")
             self._transaction(validate)
@@ -216,7 +218,7 @@ class Runner:
         try:
             yield
         except DatabaseError as error:
-            hints = (f"hint: {one}" for one in self._hints(step, state_of(error)))
+            hints = (f"hint: {one}" for one in (*unvalidated_hints(self._connection, error), *self._hints(step, state_of(error))))
             error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *hints]),)
             raise
 

@@ -16,6 +16,7 @@ class Kind(enum.Enum):
     DROP_INDEX = "drop-index"  # one DROP INDEX CONCURRENTLY
     BACKFILL = "backfill"  # Backfill.sql()
     VERIFY = "verify"  # Verification.sql()
+    VERIFY_KEY = "verify-key"  # the same, of a foreign key
 
 
 @dataclass(frozen=True)
@@ -39,4 +40,5 @@ def for_transaction(down: str) -> str:
 def typed_step(title: str, statement: TypedStatement, down: Optional[str] = None) -> Step:
     if isinstance(statement, Backfill):
         return Step(Kind.BACKFILL, title, statement.sql(), down, table=statement.table, statement=statement)
-    return Step(Kind.VERIFY, title, statement.sql(), down, hint=statement.hint, statement=statement)
+    kind = Kind.VERIFY_KEY if statement.is_foreign_key else Kind.VERIFY
+    return Step(kind, title, statement.sql(), down, hint=statement.hint, statement=statement)

@@ -14,7 +14,7 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
   EarlyResult ended = run_on_behalf(index, {validation.validate()}, Leftover::kResumes);
   auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
   const std::string remains =
-      "Until the migration is rerun, a temporary constraint rejects updates of the rows that "
+      "Until the migration is rerun, a temporary constraint rejects the writes that "
       "violate it. To remove it now, run:\n" +
       validation.drop() + ";";
   // Dropping it needs a lock, which an applier that was told to stop must not wait for.
@@ -37,10 +37,11 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
 EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vector<std::string>& statements,
                                                Leftover left) {
   db::LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
-  const migration::Analysis last = migration::analyze_statement(migration::Dialect::kPostgres, statements.back());
-  migration::Effects its = at_least(effects(last, {}, {}));
-  for (migration::TableLock& lock : its.locks) {
-    request.wanted.push_back({std::move(lock), index, request.settings.size()});
+  for (const std::string& statement : statements) {
+    migration::Effects its =
+        at_least(effects(migration::analyze_statement(migration::Dialect::kPostgres, statement), {}, {}));
+    for (migration::TableLock& lock : its.locks)
+      request.wanted.push_back({std::move(lock), index, request.settings.size()});
   }
   LockWaiter waiter = runner_.lock_waiter(std::move(request));
   waiter.allow_reconnect();

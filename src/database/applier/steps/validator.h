@@ -1,4 +1,4 @@
-// validator.h - adds a CHECK and validates it, as the block in sql/generated/validation.h does for other tools.
+// validator.h - adds a constraint and validates it, as the block in sql/generated/validation.h does for other tools.
 //
 // Each statement runs in a transaction of its own behind the fence. All of them can be repeated, so an interrupted
 // validation needs no mark and no operator: the next run starts over.
@@ -20,8 +20,7 @@ class ConstraintValidator {
   // nullopt: the constraint is in place and valid. After a failure it has been dropped, or the message says how to.
   // `index` is the statement of the step that it works for.
   EarlyResult validate(std::size_t index, const migration::Validation& validation);
-  // Runs generated SQL for statement `index` in one transaction, under the settings that precede that statement. The
-  // last of `statements` takes the strongest lock.
+  // Runs generated SQL for statement `index` in one transaction, under the settings that precede that statement.
   EarlyResult run_on_behalf(std::size_t index, const std::vector<std::string>& statements, Leftover left);
 
  private:

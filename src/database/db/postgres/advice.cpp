@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/join.h"
+#include "db/quote.h"
+#include "db/shared_sql.h"
 #include "migration/rules/common/messages.h"
 
 namespace syzygy::db {
@@ -128,6 +130,16 @@ std::string advice_on_timeout(Driver& db, bool asked_for) {
          row[1] + " SET statement_timeout = 0;";
 }
 
+// Empty if the constraint was rolled back with its validation.
+std::string advice_on_unvalidated(Driver& db, const migration::Action& validation) {
+  const auto rows = db.query(shared_sql("unvalidated constraint"), {quoted_name(validation.object), validation.part});
+  if (!rows || rows->empty()) return "";
+  const Row& row = rows->front();
+  return "The constraint remains NOT VALID and rejects the writes that violate it, so the application's writes can be "
+         "failing now. To stop that, run:\n  " +
+         row[0] + "\nIf you do, correct the rows and add it again before you rerun the command:\n  " + row[1];
+}
+
 }  // namespace
 
 std::string joined(const std::vector<std::string>& statements) { return join_text(statements, "; "); }
@@ -205,10 +217,7 @@ std::string advice_on_statement(Driver& db, const SqlError& error, const migrati
   const bool violated = error.state == "23503" || error.state == "23514";  // a foreign key, a CHECK
   if (violated && action.is<migration::op::ValidateConstraint>() &&
       action.object.kind == migration::ObjectKind::kTable) {
-    return "The constraint remains NOT VALID and still applies to new writes. Correct the existing rows, or, to "
-           "abandon "
-           "it, replace this statement with:\n  ALTER TABLE " +
-           migration::sql_name(action.object) + " DROP CONSTRAINT " + migration::sql_name(action.part) + ";";
+    return advice_on_unvalidated(db, action);
   }
   if (error.kind != SqlError::Kind::kPermissionDenied) return "";
   return run_by_administrator(MissingPrivileges(db).lacking(analysis.actions));

@@ -37,7 +37,7 @@ std::unexpected<Error> refuse_recreated(const Context& context, const Action& in
 }
 
 Piece verification_piece(Stage stage, std::size_t step, const Validation& validation) {
-  Piece made = scaffolding_piece(StepKind::kVerify, stage, step, validation_sql(validation),
+  Piece made = scaffolding_piece(kind_of(validation), stage, step, validation_sql(validation),
                                  removal(validation.drop(), Reliance::kNone), validation.drop());
   made.work = validation;
   return made;
@@ -59,7 +59,14 @@ Piece key_index_piece(const Context& context, Stage stage, std::size_t step, con
   return index;
 }
 
-void append_check(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check) {
+bool can_verify(const Context& context, const Apart& constraint) {
+  if (constraint.kind != ConstraintKind::kForeignKey) return constraint.check.has_value();
+  // Steps that add the key under its own name may have run.
+  const bool is_written = context.options.has_written("VALIDATE CONSTRAINT " + sql_name(constraint.name) + ";");
+  return constraint.check && context.options.has_new_recipes && !is_written;
+}
+
+void append_verified(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check) {
   const std::string name = sql_name(check.name);
   const std::string pending = constraint_name(action, check.name, "pending");
   const Validation validation{.table = check.check->table,
@@ -67,7 +74,8 @@ void append_check(const Context& context, Pieces& pieces, Stage stage, const Act
                               .check = check.check->condition,
                               .hint = "Constraint " + name + " was not added to " + context.table_of(action) +
                                       ", and the application can still write. Correct the rows that violate it, then "
-                                      "rerun the migration."};
+                                      "rerun the migration.",
+                              .is_foreign_key = check.kind == ConstraintKind::kForeignKey};
   const std::string subject = "constraint " + check.name + " of " + describe(action.object);
   pieces.push_back(verification_piece(stage, 0, validation));
   pieces.back().purpose = {"validate_" + check.name, "validate " + subject + " under a temporary name"};

@@ -19,7 +19,7 @@ std::string constraint_name(const Action& action, const std::string& subject, st
 Stage stage_of_unique(const Context& context, const ClassifiedAction& classified);
 std::unexpected<Error> refuse_recreated(const Context& context, const Action& index);
 
-// Adds a temporary CHECK, and validates it.
+// Adds a temporary constraint, and validates it.
 Piece verification_piece(Stage stage, std::size_t step, const Validation& validation);
 // VALIDATE CONSTRAINT, on the action's table.
 Piece validate_piece(const Context& context, Stage stage, std::size_t step, const Action& action,
@@ -28,9 +28,11 @@ Piece validate_piece(const Context& context, Stage stage, std::size_t step, cons
 Piece key_index_piece(const Context& context, Stage stage, std::size_t step, const Action& action,
                       const UniqueApart& key);
 
-// A CHECK that existing rows may violate. It is validated under a temporary name, so that a failure can drop it without
-// touching a constraint that it replaces. REQUIRES: `check.check` is set.
-void append_check(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check);
+// Whether append_verified() can add it. Otherwise it is added NOT VALID, and stays if its validation fails.
+bool can_verify(const Context& context, const Apart& constraint);
+// A CHECK or foreign key that existing rows may violate. It is validated under a temporary name, so that a failure can
+// drop it without touching a constraint that it replaces. REQUIRES: can_verify().
+void append_verified(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check);
 // SET NOT NULL after the deployment, without a scan under its lock, by validating a CHECK first.
 void append_not_null(const Context& context, Pieces& pieces, const Action& action);
 

@@ -39,8 +39,8 @@ Result<void> append_constraints(const Context& context, Pieces& pieces, Stage st
         "ALTER TABLE " + context.table_of(action) + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     const Undo undo = constraint_removal(action.object, apart.name, apart.kind);
     // Before the deployment the column is NULL in every row, so validation cannot fail.
-    if (stage == Stage::kPostDeploy && apart.check) {
-      append_check(context, pieces, stage, action, apart);
+    if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
+      append_verified(context, pieces, stage, action, apart);
     } else if (apart.kind != ConstraintKind::kUnique) {
       pieces.push_back(auxiliary_piece(stage, 0, apart.sql, undo, drop));
       pieces.push_back(validate_piece(context, Stage::kPostDeploy, 1, action, apart.name));

@@ -1,4 +1,4 @@
-// ADD CHECK and ADD FOREIGN KEY: added NOT VALID, and validated without blocking writes.
+// ADD CHECK and ADD FOREIGN KEY: added NOT VALID, validated without blocking writes, and dropped again if that fails.
 #include <algorithm>
 
 #include "migration/rewrite/pieces/constraint_pieces.h"
@@ -27,6 +27,24 @@ bool must_wait_for_drop(const Context& context, const Action& action, const std:
   if (replaced == context.memory.dropped_constraints.end()) return false;
   return replaced->second ||
          (constraint_kind(action) == ConstraintKind::kForeignKey && may_replace_key_late(context, action, name));
+}
+
+// Whether it may be a foreign key that the migration has dropped, to change its action or to rename or retype a column.
+// It then takes the old key's place in one transaction, and rejects nothing that the old key accepted.
+bool restates_key(const Context& context, const Action& key) {
+  if (constraint_kind(key) != ConstraintKind::kForeignKey) return false;
+  const bool reshapes = std::ranges::any_of(context.migration, [](const Analysis& statement) {
+    return std::ranges::any_of(statement.actions, &Action::is<op::RenameObject, op::RenameColumn, op::AlterColumnType>);
+  });
+  const auto drops_it = [&](const Action& drop) {
+    const KnownConstraint* old =
+        drop.is<op::DropConstraint>() ? context.initial.constraint(drop.object, drop.part) : nullptr;
+    if (old == nullptr || old->kind != ConstraintKind::kForeignKey) return false;
+    return reshapes || (same_object(drop.object, key.object) && same_object(old->other, key.other) &&
+                        std::ranges::equal(old->columns, columns_of(key)));
+  };
+  return std::ranges::any_of(
+      context.migration, [&](const Analysis& statement) { return std::ranges::any_of(statement.actions, drops_it); });
 }
 
 // Whether the migration adds one of its columns with a value, which only a scan proves to satisfy the constraint.
@@ -76,9 +94,9 @@ Replacement add_constraint(const Context& context, const Action& action, const C
     const bool alone = command_count(context.statement) == 1 && !action.part.empty();  // if so, keep its text
     return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
   }
-  if (!on_new_column && apart->check) {
+  if (!on_new_column && can_verify(context, *apart) && !restates_key(context, action)) {
     Pieces pieces;
-    append_check(context, pieces, stage, action, *apart);
+    append_verified(context, pieces, stage, action, *apart);
     return pieces;
   }
   const bool later = on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy &&

@@ -150,7 +150,7 @@ bool widens_after_default(const Piece& earlier, const Piece& later, const Schema
 
 // A cleanup does not need an earlier statement's constraints, or the absence of a foreign key that is added again.
 bool is_needless_for_cleanup(const Piece& earlier, const Schema& before) {
-  return earlier.kind == StepKind::kVerify || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
+  return verifies(earlier.kind) || std::ranges::all_of(earlier.analysis.actions, [&](const Action& action) {
            if (!action.is<op::DropConstraint>())
              return action.is<op::SetNotNull, op::AddConstraint, op::ValidateConstraint, op::RenameConstraint,
                               op::CreateIndex>();

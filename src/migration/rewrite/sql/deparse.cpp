@@ -12,6 +12,7 @@
 #include "base/join.h"
 #include "base/sha256.h"
 #include "base/utf8.h"
+#include "migration/sql/generated/pattern.h"
 #include "migration/sql/keywords.h"
 #include "migration/sql/postgres_parser.h"
 
@@ -189,6 +190,12 @@ std::optional<CheckClause> check_clause_of(const PgQuery__AlterTableStmt& alter,
                          (check.is_enforced != 0 ? "" : " NOT ENFORCED")};
 }
 
+std::optional<CheckClause> key_clause_of(std::string_view statement) {
+  const auto parts = match_sql(statement, "ALTER TABLE {table} ADD CONSTRAINT {name} FOREIGN KEY {key} NOT VALID");
+  if (!parts) return std::nullopt;
+  return CheckClause{parts->at("table"), parts->at("key")};
+}
+
 // Of the constraints that can be a part of a column's definition, and be added without it; kNone for the others.
 ConstraintKind separable_kind(const PgQuery__Constraint& constraint) {
   if (constraint.contype == PG_QUERY__CONSTR_TYPE__CONSTR_FOREIGN) return ConstraintKind::kForeignKey;
@@ -202,6 +209,7 @@ std::optional<Apart> constraint_apart(Tree& tree, const PgQuery__Constraint& con
   if (!text) return std::nullopt;
   Apart apart{std::move(*text), constraint.conname, separable_kind(constraint)};
   if (apart.kind == ConstraintKind::kCheck) apart.check = check_clause_of(*alter_table(tree), constraint);
+  if (apart.kind == ConstraintKind::kForeignKey) apart.check = key_clause_of(apart.sql);
   return apart;
 }
 

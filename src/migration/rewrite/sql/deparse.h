@@ -50,10 +50,10 @@ struct ColumnType {
 std::optional<ColumnType> type_of(std::string_view statement, std::size_t position);
 // Its USING expression as written, since the deparser can lose parentheses; nullopt if it has none.
 std::optional<std::string> using_of(std::string_view statement, const Action& action);
-// The parts of an ALTER TABLE that adds a CHECK.
+// The parts of an ALTER TABLE that adds a CHECK or a foreign key.
 struct CheckClause {
   std::string table;      // with IF EXISTS and ONLY
-  std::string condition;  // what follows CHECK: "(total > 0) NO INHERIT"
+  std::string condition;  // what follows CHECK or FOREIGN KEY: "(total > 0) NO INHERIT"
 };
 // A statement about one constraint or index.
 struct Apart {

@@ -18,7 +18,7 @@ namespace {
 bool can_share_step(const SplitPart& first, const SplitPart& second) {
   const auto is_plain = [](const SplitPart& part) {
     return part.no_transaction && part.kind != StepKind::kBackfill && part.kind != StepKind::kBatches &&
-           part.kind != StepKind::kVerify;
+           !verifies(part.kind);
   };
   return first.stage == second.stage && is_plain(first) && first.undo == Undo{} &&
          second.kind == StepKind::kMaintenance && second.undo == Undo{};
@@ -82,7 +82,7 @@ Result<LaidFile> lay_out_steps(const Listing& listing, const Format& format, con
   if (source == listing.files.end()) return refuse("the file is no longer in the directory; rerun the command");
   const std::string name = steps_file_name(source->name, &format == &kNodePgMigrate);
   const auto old = listing.others.find(name);
-  if (old != listing.others.end() && !has_steps_header(old->second))
+  if (old != listing.others.end() && !is_replaceable_by_steps(old->second))
     return refuse((listing.path / name).string() + " exists, and is not a steps file; move it, and rerun the command");
   const bool replaces = old != listing.others.end();
   return LaidFile{

@@ -13,7 +13,7 @@ DECLARE
 BEGIN
   SET LOCAL client_min_messages = warning;
   ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {name};
-  ALTER TABLE {table} ADD CONSTRAINT {name} CHECK {check} NOT VALID;
+  ALTER TABLE {table} ADD CONSTRAINT {name} {keyword} {check} NOT VALID;
   COMMIT;
   BEGIN
     ALTER TABLE {table} VALIDATE CONSTRAINT {name};
@@ -29,10 +29,19 @@ BEGIN
 END
 )";
 
+// The pattern of the block for one kind of constraint.
+std::string body_for(bool is_foreign_key) {
+  constexpr std::string_view kPlaceholder = "{keyword}";
+  Validation kind;
+  kind.is_foreign_key = is_foreign_key;
+  std::string body(kValidationBody);
+  return body.replace(body.find(kPlaceholder), kPlaceholder.size(), kind.keyword());
+}
+
 }  // namespace
 
 std::string Validation::add() const {
-  return "ALTER TABLE " + table + " ADD CONSTRAINT " + name + " CHECK " + check + " NOT VALID";
+  return fmt::format("ALTER TABLE {} ADD CONSTRAINT {} {} {} NOT VALID", table, name, keyword(), check);
 }
 std::string Validation::validate() const { return "ALTER TABLE " + table + " VALIDATE CONSTRAINT " + name; }
 std::string Validation::drop() const { return "ALTER TABLE " + table + " DROP CONSTRAINT IF EXISTS " + name; }
@@ -40,16 +49,18 @@ std::string Validation::drop() const { return "ALTER TABLE " + table + " DROP CO
 std::string validation_sql(const Validation& validation) {
   return "DO $syzygy$" +
          fmt::format(kValidationBody, fmt::arg("table", validation.table), fmt::arg("name", validation.name),
-                     fmt::arg("check", validation.check),
+                     fmt::arg("keyword", validation.keyword()), fmt::arg("check", validation.check),
                      fmt::arg("hint", "$syzygy_hint$" + validation.hint + "$syzygy_hint$")) +
          "$syzygy$";
 }
 
 std::optional<Validation> read_validation(std::string_view statement) {
-  const auto found = match_do_block(statement, kValidationBody);
-  const auto hint = found ? literal_value(found->at("hint")) : std::nullopt;
-  if (!hint) return std::nullopt;
-  return Validation{found->at("table"), found->at("name"), found->at("check"), *hint};
+  for (const bool is_foreign_key : {false, true}) {
+    const auto found = match_do_block(statement, body_for(is_foreign_key));
+    const auto hint = found ? literal_value(found->at("hint")) : std::nullopt;
+    if (hint) return Validation{found->at("table"), found->at("name"), found->at("check"), *hint, is_foreign_key};
+  }
+  return std::nullopt;
 }
 
 }  // namespace syzygy::migration

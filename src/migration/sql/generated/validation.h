@@ -1,8 +1,8 @@
-// validation.h - the generated block that adds a CHECK and validates it without scanning under an exclusive lock.
+// validation.h - the generated block that adds a CHECK or a foreign key, and validates it without blocking writes.
 //
-// A CHECK that is NOT VALID rejects every UPDATE of a row that violates it, so the block drops the constraint again if
+// A constraint that is NOT VALID already rejects the writes that violate it, so the block drops the constraint again if
 // validation fails. It can be rerun. Other tools run the block as written; `migrate` recognises it and runs each
-// statement behind the fence. Users store this form in their repositories: add a new form, never change it. Pure.
+// statement behind the fence. Users store these forms in their repositories: add a new form, never change one. Pure.
 #pragma once
 
 #include <optional>
@@ -14,9 +14,11 @@ namespace syzygy::migration {
 struct Validation {
   std::string table;  // as SQL spells it, with ONLY where that applies
   std::string name;   // as SQL spells it; a name of ours, since an existing constraint of that name is replaced
-  std::string check;  // what follows CHECK: "(total > 0) NO INHERIT"
+  std::string check;  // what follows keyword(): "(total > 0) NO INHERIT", "(plan) REFERENCES plans"
   std::string hint;   // what the operator should do if rows violate it
+  bool is_foreign_key = false;
 
+  [[nodiscard]] std::string_view keyword() const { return is_foreign_key ? "FOREIGN KEY" : "CHECK"; }
   [[nodiscard]] std::string add() const;
   [[nodiscard]] std::string validate() const;
   [[nodiscard]] std::string drop() const;

@@ -1,0 +1,68 @@
+"""A foreign key that fails its validation does not stay to reject the writes of the running release."""
+
+import re
+
+import psycopg
+
+from ..support.steps import FIRST_FORMAT, SECOND_FORMAT, SOURCE, STEPS, StepsTest
+
+BASE = """CREATE TABLE plans (name text PRIMARY KEY);
+CREATE TABLE tiers (name text PRIMARY KEY);
+CREATE TABLE users (id serial PRIMARY KEY, tier text DEFAULT 'free' CONSTRAINT its_tier REFERENCES tiers);
+INSERT INTO tiers VALUES ('free');
+INSERT INTO users DEFAULT VALUES;
+"""
+INSERT = "INSERT INTO users DEFAULT VALUES"
+KEY = "ALTER TABLE users ADD CONSTRAINT its_plan FOREIGN KEY (tier) REFERENCES plans"
+CHANGES = (
+    "ALTER TABLE users ADD COLUMN plan text NOT NULL DEFAULT 'free' REFERENCES plans ON DELETE CASCADE DEFERRABLE;\n",
+    "ALTER TABLE users ADD COLUMN plan text DEFAULT 'free';\nALTER TABLE users ADD FOREIGN KEY (plan) REFERENCES plans;\n",
+    f"{KEY};\n",
+    "ALTER TABLE users DROP CONSTRAINT its_tier;\nALTER TABLE users ADD CONSTRAINT its_tier FOREIGN KEY (tier) REFERENCES plans;\n",
+)
+LOCAL = ("migrate", "--local")
+
+
+class ForeignKeys(StepsTest):
+    settings = SECOND_FORMAT
+
+    def assert_fails_harmlessly_and_resumes(self, change):
+        project, plain = self.started(base=BASE), self.started(base=f"{BASE}INSERT INTO plans VALUES ('free');\n{change}")
+        self.split(project, change, "--stage", "post_deploy")
+        self.ends(80, project.run(*LOCAL), "the application can still write")
+        project.sql(INSERT)
+        self.assertRaises(psycopg.errors.ForeignKeyViolation, project.sql, "INSERT INTO users (tier) VALUES ('unknown')")
+        project.sql("INSERT INTO plans VALUES ('free')")
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(self.schema(project), self.schema(plain))
+
+    def test_inserts_work_after_a_failure_and_the_rerun_adds_the_key(self):
+        for change in CHANGES:
+            with self.subTest(change):
+                self.assert_fails_harmlessly_and_resumes(change)
+
+    def test_the_first_format_of_steps_files(self):
+        self.settings = FIRST_FORMAT
+        self.assert_fails_harmlessly_and_resumes(CHANGES[0])
+
+    def test_a_key_with_another_action_replaces_the_old_one_at_once(self):
+        project = self.started(base=BASE)
+        again = "ADD CONSTRAINT its_tier FOREIGN KEY (tier) REFERENCES tiers ON DELETE CASCADE"
+        self.split(project, f"ALTER TABLE users DROP CONSTRAINT its_tier, {again};\n", "--stage", "pre_deploy")
+        self.assertNotIn("verify-key", (project.root / STEPS).read_text())
+
+    def test_a_key_that_stays_is_removed_and_added_again_as_the_error_advises(self):
+        project = self.started(base=f"{BASE}{KEY} NOT VALID;\n")
+        (project.root / SOURCE).write_text("ALTER TABLE users VALIDATE CONSTRAINT its_plan;\n")
+        failure = self.ends(80, project.run(*LOCAL), "writes can be failing now")
+        drop, add = re.findall(r"(?m)^\s*(ALTER TABLE users (?:DROP|ADD) .*;)$", failure.err)
+        self.assertRaises(psycopg.errors.ForeignKeyViolation, project.sql, INSERT)
+        project.sql(f"{drop} {INSERT}")
+        project.sql(f"INSERT INTO plans VALUES ('free'); {add}")
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql("SELECT convalidated FROM pg_constraint WHERE conname = 'its_plan'"), [(True,)])
+
+    def test_a_key_that_was_rolled_back_is_not_said_to_remain(self):
+        project = self.started(base=BASE)
+        (project.root / SOURCE).write_text(f"{KEY} NOT VALID;\nALTER TABLE users VALIDATE CONSTRAINT its_plan;\n")
+        self.assertNotIn("remains", self.ends(80, project.run(*LOCAL)).err)
