@@ -11,6 +11,7 @@
 --   U  The key and the changed columns. In a table without a key, every column counts as part of it.
 --   D  Every column.
 --   I  The key, so that a row which the step adds and deletes does not return. After a D it may replace a row, and has every column.
+-- A row above the "row limit" has no U or D, and is a gap.
 -- Its comment is that of a copy, with the "loss" change.
 -- While the log is open, it has functions whose names begin with its own. Nothing depends on the table, so it can be dropped at any time.
 
@@ -161,7 +162,7 @@ for statement in
     ('text(value anyelement) returns text stable strict language plpgsql set DateStyle = ISO, YMD set TimeZone = ''UTC'' '
      'set IntervalStyle = postgres set extra_float_digits = 3 set lc_monetary = ''C'' set bytea_output = hex', 'begin return concat(value); end'),
     ('store() returns void language plpgsql set enable_seqscan = off', format($store${store entries}$store$, log, (request ->> 'limit')::numeric)),
-    ('generate(log text, relation oid, applier name, known int, fresh int[], out layout_entry text, out collect text[]) language plpgsql',
+    ('generate(log text, relation oid, applier name, known int, fresh int[], is_renewal boolean, out layout_entry text) language plpgsql',
      $generate${generate trigger function}$generate$),
     ('watch() returns boolean language plpgsql security definer set enable_seqscan = off set plan_cache_mode = force_generic_plan',
      format($admit$begin {admit applier} %2$s; return true; end$admit$, session_user, $watch${watch changes}$watch$))) functions (head, body)
@@ -186,12 +187,18 @@ begin
   {leave block}
 end
 
+--- dump is running
+-- A condition. pg_dump lists the functions and triggers in its snapshot, but then reads their current definitions. If one has been dropped or
+-- replaced meanwhile, it succeeds with a dump that does not load. No lock shows that.
+exists (select from pg_stat_get_activity(null) join pg_database d on d.oid = datid where application_name = 'pg_dump' and datname = current_database())
+
 --- close change log
--- A block. The request is {"log", "finished"}, and the result {"rows", "tables", "gaps", "expires_at"}, or {} if the log had nothing to tell and
--- was removed. While a table is still armed, the log remains among the "open change logs".
+-- A block. The request is {"log", "finished"}, and the result {"rows", "tables", "gaps", "expires_at"}, or {} if the log has nothing new to tell.
+-- An empty log is removed. While a table is still armed or a dump is running, the log remains among the "open change logs".
 declare
   {enter block}
   {requested log}
+  is_dumped boolean := {dump is running};
   routine regprocedure;
 begin
   perform set_config('syzygy.result', '{}', true);
@@ -199,15 +206,15 @@ begin
     execute format('lock table %s in share row exclusive mode', log_table);  -- waits for a transaction that is being watched
     {lock log description}
     if about -> 'tables' = '[]' and about -> 'gaps' = '[]' then
-      execute format('drop table %s', log_table);
-    else
+      if not is_dumped then execute format('drop table %s', log_table); end if;
+    elsif not about ? 'finished' then
       if request -> 'finished' = 'true' then about := about || '{"finished": true}'; end if;
       {write log description}
       perform set_config('syzygy.result', jsonb_build_object('rows', about -> 'rows', 'tables', about -> 'tables', 'gaps', about -> 'gaps',
         'expires_at', to_char(to_timestamp((about ->> 'expires_at')::float8) at time zone 'UTC', 'YYYY-MM-DD HH24:MI "UTC"'))::text, true);
     end if;
   end if;
-  for routine in select oid from {log functions} own where not exists {log triggers} loop
+  for routine in select oid from {log functions} own where not is_dumped and not exists {log triggers} loop
     execute format('drop function %s', routine);
   end loop;
   {leave block}

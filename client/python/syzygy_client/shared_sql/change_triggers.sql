@@ -30,61 +30,95 @@ else 'coalesce(pg_catalog.to_json(' || case when t.oid = any ('{text, varchar, u
 --- value is lost
 -- A format for the old and the new value of the column `a` of the type `t`. For most types, equal values can still differ, as 1.5 and 1.50 do.
 case when a.attnum > known then 'false' else case when a.attnum = any (fresh) then 'pg_catalog.num_nulls(%1$s) = 0 and ' else '' end || case
-  when t.oid = any ('{int2, int4, int8, bool, uuid, date, timestamp, timestamptz}'::regtype[]) then '%1$s is distinct from %2$s'
+  when t.oid = any ('{int2, int4, int8, bool, uuid, date, timestamp, timestamptz, bytea}'::regtype[]) then '%1$s is distinct from %2$s'
   when t.oid = any ('{text, varchar}'::regtype[]) then '%1$s::text collate pg_catalog."C" is distinct from %2$s::text'
   else 'pg_catalog.record_image_ne(row(%1$s), row(%2$s))' end end
 
+--- row limit
+-- In bytes, of a row's old or new values. Building an entry needs up to 30 times their size in memory. "gap reason" quotes this limit.
+3145728
+
+--- value size
+-- Two formats for a value of the column `a` of the type `t`, or NULL if it is always short: a cheap test whether it is long, and its size.
+-- octet_length() reads only a header. For other types, only a row shows the size without compression.
+select case when has_length then 'pg_catalog.octet_length(%1$s) > 262144' when may_be_long then 'pg_catalog.pg_column_size(%1$s) > 16384' end,
+  case when has_length then 'pg_catalog.octet_length(%1$s)' when may_be_long then
+    'case when pg_catalog.pg_column_size(%1$s) > {row limit} then pg_catalog.pg_column_size(%1$s) else pg_catalog.pg_column_size(row(%1$s)) end' end
+from (select t.typstorage in ('x', 'e') and not (t.oid = any ('{varchar, bpchar}'::regtype[]) and a.atttypmod between 0 and 16384)) kind (may_be_long),
+  lateral (select may_be_long and t.oid = any ('{text, varchar, bpchar, bytea}'::regtype[])) header (has_length)
+
 --- cell expressions
--- The code for each column of `layout`, as arguments of concat(), by the list that it belongs to. A changed key adds a space to "changed", which
--- is enough to have the entry written.
+-- The code for each column of `layout`, by the list that it belongs to. The lists of sizes are terms of a sum, and the others arguments of
+-- concat(). A changed key adds a space to "changed", which is enough to have the entry written.
 select a.attnum, list, code
 from pg_attribute a join pg_type t on t.oid = a.atttypid
 cross join concat('"', replace(attname, '"', '""'), '"') quoted  -- quote_ident() does not know the keywords of PL/pgSQL
 cross join lateral (select 'OLD.' || quoted, 'NEW.' || quoted, {value as json}) field (was, becomes, as_json)
 cross join lateral (select layout -> 'key' = 'null' or layout -> 'key' @> to_jsonb(attnum), format({value is lost}, was, becomes),
   format(''',%s,'', %s, '','', %s', attnum, format(as_json, was), format(as_json, becomes))) parts (in_key, is_lost, cell)
+cross join lateral ({value size}) measure (is_long, size)
 cross join lateral (values (case when in_key then 'key' else 'others' end, cell),
-  ('changed', format('case when %s then %s end', is_lost, case when in_key then ''' ''' else 'pg_catalog.concat(' || cell || ')' end))) lists (list, code)
-where a.attrelid = relation and layout -> 'columns' ? attnum::text
+  ('changed', format('case when %s then %s end', is_lost, case when in_key then ''' ''' else 'pg_catalog.concat(' || cell || ')' end)),
+  ('D size', 'case when ' || format(is_long || ' then ' || size, was) || ' else 0 end'),
+  ('I size', 'case when ' || format(is_long || ' then ' || size, becomes) || ' else 0 end'),
+  ('U size', 'case when (' || format(is_long, was) || ' or ' || format(is_long, becomes) || ') and ' || case when in_key then 'true' else is_lost end
+     || ' then greatest(' || format(size, was) || ', ' || format(size, becomes) || ') else 0 end')) lists (list, code)
+where a.attrelid = relation and layout -> 'columns' ? attnum::text and code is not null
 
 --- entry expressions
--- Formats for a row's entry by operation, given the start of the entry, the table, and the lists "key", "changed" and "others". NULL adds nothing.
-values ('U', $u$pg_catalog.concat(%1$s, %3$s) || nullif(pg_catalog.concat(%4$s, ']'), ']')$u$),
-  ('D', $d$pg_catalog.concat(%1$s, %3$s, case pg_catalog.set_config('syzygy.deleted_%2$s', 'on', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$d$),
-  ('I', $i$pg_catalog.concat(%1$s, %3$s, case pg_catalog.current_setting('syzygy.deleted_%2$s', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$i$)
+-- Formats for a row's entry by operation: the usual one, and that of a row above the limit. They are given the start of the entry, the table,
+-- the lists "key", "changed" and "others", whether the table has a key, and an expression that notes a gap. NULL adds nothing.
+-- Without a key, a long value counts even in an update that changes nothing.
+values ('U', $u$pg_catalog.concat(%1$s, %3$s) || nullif(pg_catalog.concat(%4$s, ']'), ']')$u$,
+    $u$case when %6$L or pg_catalog.concat(%4$s) <> '' then %7$s end$u$),
+  ('D', $d$pg_catalog.concat(%1$s, %3$s, case pg_catalog.set_config('syzygy.deleted_%2$s', 'on', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$d$,
+    '%7$s'),
+  ('I', $i$pg_catalog.concat(%1$s, %3$s, case pg_catalog.current_setting('syzygy.deleted_%2$s', true) when 'on' then pg_catalog.concat(%5$s) end, ']')$i$,
+    $i$pg_catalog.concat(case pg_catalog.current_setting('syzygy.deleted_%2$s', true) when 'on' then %7$s end,
+      case when %6$L then pg_catalog.concat(%1$s, %3$s, ']') end)$i$)
 
 --- collect entry
 -- A format for the expression that adds an entry to syzygy.entries. It is true when a chunk is complete; three fit on a page.
 pg_catalog.octet_length(pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || coalesce(%s, ''), true)) > 2500
 
 --- collecting expressions
--- "collect entry" for each operation, in the order D, I, U. `part` is the expression for the row's partition.
-select array_agg(format($collect${collect entry}$collect$, format(entry,
+-- "collect entry" for each operation, in the order D, I, U.
+select array_agg(format($collect${collect entry}$collect$, case when size is null then usual
+    else format('case when %s > {row limit} then %s else %s end', size, oversized, usual) end) order by op)
+from ({entry expressions}) entries (op, usual_format, oversized_format), pg_class,
+  lateral (select array[
     format('%L, %s pg_catalog.pg_trigger_depth()', format(',%s["%s",%s,%s', chr(10), op, relation, case relkind when 'r' then '0,' end),
-      case relkind when 'p' then part || ', '','',' end),
-    relation, coalesce(lists ->> 'key', 'null'), coalesce(lists ->> 'changed', 'null'), coalesce(lists ->> 'others', 'null'))) order by op)
-from ({entry expressions}) entries (op, entry), pg_class where oid = relation
+      case relkind when 'p' then 'TG_RELID, '','',' end),
+    relation::text, coalesce(lists ->> 'key', 'null'), coalesce(lists ->> 'changed', 'null'), coalesce(lists ->> 'others', 'null'),
+    (layout -> 'key' <> 'null')::text, format($o$nullif(pg_catalog.set_config('syzygy.oversized_%s', 'on', true), 'on')$o$, relation)]) given (arguments),
+  lateral (select format(usual_format, variadic arguments), format(oversized_format, variadic arguments), lists ->> (op || ' size'))
+    written (usual, oversized, size)
+where oid = relation
+
+--- keep row
+-- A format for the statements that log the row of a trigger, given the log and the "collecting expressions".
+if TG_OP = 'UPDATE' then
+  if not (%4$s) then return null; end if;
+elsif not (case TG_OP when 'DELETE' then %2$s else %3$s end) then
+  return null;
+end if;
+perform syzygy_dropped.%1$s_store();
+return null;
 
 --- trigger function
--- A format. After DDL on its table, the function replaces itself, and evaluates the new expression for the current row.
+-- A format. After DDL on its table, the function replaces itself, and passes the current row to a function with the new code. EXECUTE would
+-- copy the row's long values for each use of a column.
 begin
   {admit applier}
+  if pg_catalog.current_setting('syzygy.log_is_full', true) = 'on' then return null; end if;
   if syzygy_dropped.%2$s_layout('%3$s'::pg_catalog.regclass) = %4$L then
-    if TG_OP = 'UPDATE' then
-      if not (%9$s) then return null; end if;
-    elsif not (case TG_OP when 'DELETE' then %7$s else %8$s end) then
-      return null;
-    end if;
-    perform syzygy_dropped.%2$s_store();
-    return null;
+    %7$s
   end if;
   declare
-    renewed record := syzygy_dropped.%2$s_generate(%2$L, '%3$s', %1$L, %5$s, %6$L);
+    layout_entry text := syzygy_dropped.%2$s_generate(%2$L, '%3$s', %1$L, %5$s, %6$L, true);
+    ignored text := pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || layout_entry, true);
   begin
-    perform pg_catalog.set_config('syzygy.entries', pg_catalog.current_setting('syzygy.entries') || renewed.layout_entry, true);
-    execute 'select ' || renewed.collect[pg_catalog.strpos('DIU', TG_OP::"char")] || ' from (select ($1).*) old, (select ($2).*) new'
-      using OLD, NEW, TG_RELID;
-    perform syzygy_dropped.%2$s_store();
+    ignored := syzygy_dropped.%2$s_%3$s_row(OLD, NEW, TG_OP, TG_RELID);
     return null;
   end;
 end
@@ -96,19 +130,24 @@ declare
   {enter block}
   layout jsonb;
   lists jsonb;
-  in_trigger text[];
+  keep_row text;
 begin
   execute format('select syzygy_dropped.%s_layout($1)', log) into layout using relation;
   layout_entry := ',' || chr(10) || json_build_array('L', relation, 0, 0, layout::text)::text;
   -- A function takes at most 100 arguments.
   select jsonb_object_agg(list, code) into lists from (
-    select list, case count(*) when 1 then min(code) else string_agg('pg_catalog.concat(' || code || ')', ', ' order by first) end as code
-    from (select list, min(attnum) as first, string_agg(code, ', ' order by attnum) as code from ({cell expressions}) cells group by list, attnum / 20) groups
+    select list, case when list like '% size' then string_agg('(0::int8 + ' || terms || ')', ' + ')
+      when count(*) = 1 then min(arguments) else string_agg('pg_catalog.concat(' || arguments || ')', ', ' order by first) end as code
+    from (select list, min(attnum) as first, string_agg(code, ', ' order by attnum) as arguments, string_agg(code, ' + ') as terms
+          from ({cell expressions}) cells group by list, attnum / 20) groups
     group by list) joined;
-  select min(expressions) filter (where part = 'TG_RELID'), min(expressions) filter (where part = '$3') into in_trigger, collect
-  from unnest(array['TG_RELID', '$3']) part, lateral ({collecting expressions}) written (expressions);
+  keep_row := format($keep${keep row}$keep$, variadic log || ({collecting expressions}));
   execute format('create or replace function syzygy_dropped.%s_%s() returns trigger language plpgsql security definer as %L', log, relation,
-    format($trigger${trigger function}$trigger$, applier, log, relation, layout, known, fresh, in_trigger[1], in_trigger[2], in_trigger[3]));
+    format($trigger${trigger function}$trigger$, applier, log, relation, layout, known, fresh, keep_row));
+  if is_renewal then
+    execute format('create or replace function syzygy_dropped.%s_%s_row(old anyelement, new anyelement, tg_op text, tg_relid oid) '
+      'returns text language plpgsql as %L', log, relation, 'begin ' || keep_row || ' end');
+  end if;
   {leave block}
 end
 
@@ -140,16 +179,25 @@ begin
     if not (select pg_has_role(relowner, 'usage') from pg_class where oid = relation) then
       raise insufficient_privilege using message = format('must be owner of table %s', relation);
     end if;
-    execute format('select layout_entry from syzygy_dropped.%I($1, $2, session_user, $3, $4)', log || '_generate')
+    execute format('select syzygy_dropped.%I($1, $2, session_user, $3, $4, false)', log || '_generate')
       into layout_entry using log, relation, known, fresh;
     execute format('insert into syzygy_dropped.%I (entries) values ($1)', log) using layout_entry;
     execute format('grant execute on function %s to public', routine);  -- for the role that adds a partition
+    -- At the end of the step, "describe changes" would have to wait for a dump that has begun meanwhile.
+    if not request ? 'added' and (select bool_or(relrowsecurity) and not bool_or(relrowsecurity and oid = log_table) from pg_class
+                                  where oid in (relation, log_table)) then
+      begin
+        execute format('lock table %1$s nowait; alter table %1$s enable row level security', log_table);
+      exception when lock_not_available then
+        null;
+      end;
+    end if;
   end if;
   {leave block}
 end
 
 --- add trigger
--- A block: the rest of "arm table". It reuses an idle trigger.
+-- A block: the rest of "arm table". It reuses an idle trigger, unless a dump could then have that trigger without its function.
 declare
   {enter block}
   {requested log}
@@ -160,7 +208,8 @@ begin
   if exists (select from pg_class where oid = relation) then
     execute format('lock table %s %s in share row exclusive mode', (select 'only' from pg_class where oid = relation and relkind = 'r'), relation);
     trigger_name := coalesce(
-      (select tgname from pg_trigger where tgrelid = relation and (tgfoid = routine::regproc or {is idle trigger}) order by tgfoid desc limit 1),
+      (select tgname from pg_trigger where tgrelid = relation and (tgfoid = routine::regproc or {is idle trigger} and not {dump is running})
+       order by tgfoid desc limit 1),
       format('~syzygy_keep_%s_%s', log, relation::oid));
     execute format('create or replace trigger %I after insert or update or delete on %s for each row '
       'when (current_setting(''syzygy.keep'', true) = %L) execute function %s()', trigger_name, relation, log, routine);
@@ -183,8 +232,7 @@ end
 -- $1 is {"log", "replicas"}: a log, or null for the idle triggers, and the number of standbys whose queries the caller waits for. Returns
 -- [{"relation", "schema", "name", "trigger", "may_drop"}]. Any other standby would replay the lock of DROP TRIGGER, and block its readers.
 select /* syzygy */ coalesce(pg_catalog.jsonb_agg({table reference} || pg_catalog.jsonb_build_object('trigger', tgname, 'may_drop',
-    (select pg_catalog.count(*) from pg_catalog.pg_stat_get_wal_senders() sender, pg_catalog.pg_stat_get_activity(sender.pid) where datid is null)
-      <= coalesce(($1::jsonb ->> 'replicas')::int, 0)) order by c.oid), '[]')::text
+    {standby count} <= coalesce(($1::jsonb ->> 'replicas')::int, 0)) order by c.oid), '[]')::text
 from (select $1::jsonb ->> 'log') given (log)
 cross join lateral (select tgrelid, tgname from {log triggers} armed where tgparentid = 0
   union all select tgrelid, tgname from pg_catalog.pg_trigger where log is null and {is idle trigger}) triggers

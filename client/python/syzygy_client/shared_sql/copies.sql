@@ -80,15 +80,27 @@ end
    and not exists (select from {likely own copies} other where other.description -> 'application' = kept.description -> 'application'
      and other.description ? 'restore'))
 
+--- standby count
+-- Of the physical standbys that stream from this server.
+(select pg_catalog.count(*) from pg_catalog.pg_stat_get_wal_senders() sender, pg_catalog.pg_stat_get_activity(sender.pid) where datid is null)
+
+--- copies in use
+-- For a standby: the OIDs of the tables of syzygy_dropped that its queries hold. Replaying a DROP would stall behind those, and then end them.
+select /* syzygy */ distinct c.oid::pg_catalog.text
+from pg_catalog.pg_lock_status() l join pg_catalog.pg_database d on d.oid = l.database join pg_catalog.pg_class c on c.oid = l.relation
+where d.datname = pg_catalog.current_database() and c.relnamespace = pg_catalog.to_regnamespace('syzygy_dropped') and pg_catalog.pg_is_in_recovery()
+
 --- remove expired copies
--- A block. The request is {"application"}, and the result lists the names of the removed copies. A copy that is in use is left for the next run.
+-- A block. The request is {"application", "in_use"}, with the "copies in use" of the standbys. The result lists the names of the removed copies.
+-- A copy that is in use, there or here, is left for the next run.
 declare
+  in_use oid[] := array(select jsonb_array_elements_text(current_setting('syzygy.request')::jsonb -> 'in_use')::oid);
   expired regclass;
   removed jsonb := '[]';
   name text;
 begin
   perform set_config('lock_timeout', '1', true);
-  for expired in select oid from {expired copies} due loop
+  for expired in select oid from {expired copies} due where oid <> all (in_use) loop
     begin
       name := expired;
       execute format('lock table %s nowait', expired);
@@ -102,7 +114,7 @@ begin
   end loop;
   -- The journal in which `dropped restore` notes the restored entries of a change log. It has no values, and 0.5.0 leaves it behind.
   for expired in select oid from pg_class where relnamespace = to_regnamespace('syzygy_dropped') and relname ~ '^syzygy_changes_[0-9]+$'
-    and pg_has_role(relowner, 'usage') and obj_description(oid, 'pg_class') is null
+    and pg_has_role(relowner, 'usage') and obj_description(oid, 'pg_class') is null and oid <> all (in_use)
     and to_regclass('syzygy_dropped.' || quote_ident(substr(relname, length('syzygy_') + 1))) is null
   loop
     begin

@@ -79,6 +79,7 @@ pg_catalog.jsonb_build_object('relation', c.oid, 'schema', n.nspname, 'name', c.
 -- whose counter has moved had its trigger, unchanged. The request has:
 --   phase      "begin" precedes the statements. "end" must precede the COMMIT, after SET CONSTRAINTS ALL IMMEDIATE; its result is {"gaps"}.
 --              "checkpoint" follows "arm table" or a rollback to a savepoint, and surrounds a statement that enables or disables triggers.
+--              "pause" and "resume" surround statements whose changes are neither kept nor gaps.
 --   log        Its name, or null.
 --   schema     That of Syzygy's own tables.
 --   excused    The tables that could not be armed, by OID, with the cause: lock, privilege or refused.
@@ -141,9 +142,10 @@ for touched in
 loop
   continue when state -> 'has_all_tables' = 'true' and not counters ? touched.id;
   continue when touched.counter = coalesce((counters -> touched.id)::bigint, 0) and current_setting('track_counts') = 'on';
+  if request ->> 'phase' <> 'end' then counters := counters || jsonb_build_object(touched.id, touched.counter); end if;
+  continue when request ->> 'phase' = 'resume';
   answer := current_setting('syzygy.keep', true) = log and triggers ->> touched.id = state -> 'triggers' ->> touched.id;
   changed := changed || jsonb_build_object(touched.root, answer is true and changed -> touched.root is distinct from 'false');
-  if request ->> 'phase' = 'checkpoint' then counters := counters || jsonb_build_object(touched.id, touched.counter); end if;
 end loop;
 state := state || jsonb_build_object('counters', counters, 'changed', changed);
 
@@ -163,18 +165,25 @@ if log_table is not null then
   execute format('lock table %s in row exclusive mode', log_table);  -- keeps it from being closed or purged
 end if;
 perform set_config('syzygy.watched', (state || jsonb_build_object('triggers', triggers))::text, true),
-  set_config('syzygy.keep', case when log_table is null then '' else log end, true);
+  set_config('syzygy.keep', case when log_table is null or request ->> 'phase' = 'pause' then '' else log end, true);
 
 --- gap reason
 -- Of the table `touched`, or NULL.
-case when touched.is_seen then case current_setting('syzygy.log_is_full') when 'on' then 'the copy reached its size limit' end
+case when touched.is_seen then case
+    when current_setting('syzygy.log_is_full') = 'on' then 'the copy reached its size limit'
+    when exists (select from unnest(touched.id::oid || {attached tables}) logged where current_setting('syzygy.oversized_' || logged, true) = 'on')
+      then 'a row exceeded the fixed limit of 3 MB for one row' end
   when state is null then 'the migration reset the settings of its session'
   when triggers ? touched.id then 'rows changed while the keeping trigger was disabled or missing'
-  else case request -> 'excused' ->> touched.id
-    when 'lock' then 'the table stayed locked, so the keeping trigger could not be added'
-    when 'privilege' then 'this role does not own the table'
-    when 'refused' then 'the server refused the keeping trigger'
-    else 'the change was not foreseen, so the table had no keeping trigger' end end
+  else (select {unarmed reason} from (select request -> 'excused' ->> touched.id) given (excuse)) end
+
+--- unarmed reason
+-- Given `excuse`, one of the causes in "excused", or NULL.
+case excuse
+  when 'lock' then 'the table stayed locked, so the keeping trigger could not be added'
+  when 'privilege' then 'this role does not own the table'
+  when 'refused' then 'the server refused the keeping trigger'
+  else 'the change was not foreseen, so the table had no keeping trigger' end
 
 --- attached tables
 -- Those that the step has made partitions of `touched` after they were armed. Their entries have their own OID.
