@@ -4,20 +4,16 @@ Arming a table is easiest before the migration has locked anything for which the
 """
 
 from contextlib import suppress
-from types import CodeType, FunctionType
-from typing import Any, Dict, Iterator, List, NamedTuple, Set
+from typing import Any, Dict, Iterator, List, NamedTuple
 
 from django.db import migrations, models, router
 from django.db.migrations.state import ProjectState
-from django.db.models.deletion import get_candidate_relations_to_delete
 
 from ..forecast import is_built_in, scripts
-from ..functions import unwrapped, variables_around
 from ..lint.sql import flat
 from ..rows.form import is_loop
 from ..writes import Intent, Write, intent_of
-
-_WRITING_METHODS = {"save", "update", "bulk_update", "update_or_create", "delete"}
+from .code_writes import writes_of
 
 
 class Forecast(NamedTuple):
@@ -25,6 +21,7 @@ class Forecast(NamedTuple):
     scripts: List[str]
     runs_code: bool  # of the project
     has_loose_code: bool  # that has no transaction unless the migration has one
+    has_loose_fill: bool = False  # Django's own UPDATE of a field that becomes required, in a migration with atomic = False
 
 
 def forecast(migration: Any, backward: bool, state: ProjectState, connection: Any) -> Forecast:
@@ -39,15 +36,17 @@ def forecast(migration: Any, backward: bool, state: ProjectState, connection: An
             texts += scripts(operation.reverse_sql if backward else operation.sql)
         elif isinstance(operation, migrations.RunPython):
             code = operation.reverse_code if backward else operation.code
-            if code in (None, migrations.RunPython.noop) or _is_of_django(code):
+            if code in (None, migrations.RunPython.noop) or renames_content_type(operation):
                 continue
             runs_code = True
             has_loose_code |= not (operation.atomic or is_loop(operation))
-            words = _words_in(code, set()) | ({operation.model_label(migration.app_label)} if is_loop(operation) else set())
-            writes += _writes(words, state, connection)
+            writes += writes_of(code, [operation.model_label(migration.app_label)] if is_loop(operation) else [], state, connection)
     intents = [intent_of(text) for text in texts]
     writes += (write for intent in intents for write in intent.writes)
-    return Forecast(Intent(tuple(writes), tuple(code for intent in intents for code in intent.code)), texts, runs_code, has_loose_code)
+    whole = Intent(tuple(dict.fromkeys(writes)), tuple(code for intent in intents for code in intent.code))
+    is_loose = not (migration.atomic or getattr(migration, "resumable", False))
+    has_loose_fill = is_loose and _fills_nulls(migration.operations, migration.app_label, backward, state, connection.alias)
+    return Forecast(whole, texts, runs_code, has_loose_code, has_loose_fill)
 
 
 def added_columns(operations: List[Any], app: str, state: ProjectState, connection: Any) -> Iterator[Dict[str, str]]:
@@ -60,50 +59,25 @@ def added_columns(operations: List[Any], app: str, state: ProjectState, connecti
                 yield {"table": connection.ops.quote_name(meta.db_table), "column": columns[operation.name]}
 
 
-def _is_of_django(code: Any) -> bool:
-    """Django adds a RunPython to each RenameModel, which renames the content type in a transaction."""
-    return str(getattr(code, "__module__", "")).startswith("django.contrib.contenttypes.management")
+def renames_content_type(operation: Any) -> bool:
+    """Django adds such a RunPython to each RenameModel. It has a transaction."""
+    return type(operation).__module__.startswith("django.contrib.contenttypes.management")
 
 
-def _words_in(function: Any, seen: Set[CodeType]) -> Set[str]:
-    """Its names and strings in lower case, and those of the functions of its module that it names."""
-    function = unwrapped(function)
-    code = getattr(function, "__code__", None)
-    if code is None or code in seen:
-        return set()
-    seen.add(code)
-    words, around = set(_words_in_code(code)), variables_around(function)
-    for named in [around[word] for word in words if word in around]:
-        if type(named) is FunctionType and named.__module__ == function.__module__:
-            words |= _words_in(named, seen)
-    return {word.lower() for word in words}
-
-
-def _words_in_code(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _words_in_code(constant)
-        elif isinstance(constant, str):
-            yield constant
-
-
-def _writes(words: Set[str], state: ProjectState, connection: Any) -> Iterator[Write]:
-    if not words & _WRITING_METHODS:
-        return
-    named = [state.apps.get_model(*key) for key in state.models if words.issuperset(key) or ".".join(key) in words]
-    deletes = "delete" in words
-    for model in _reached_by_delete(named) if deletes else named:
-        yield Write(connection.ops.quote_name(model._meta.db_table), "delete" if deletes else "update")
-
-
-def _reached_by_delete(named: List[Any]) -> Set[Any]:
-    """Django follows on_delete itself, so the server does not know these tables."""
-    deleted, updated = list(named), set()
-    for model in deleted:
-        for relation in get_candidate_relations_to_delete(model._meta):
-            if relation.on_delete is models.CASCADE and relation.related_model not in deleted:
-                deleted.append(relation.related_model)
-            elif relation.on_delete not in (models.DO_NOTHING, models.PROTECT, models.RESTRICT):
-                updated.add(relation.related_model)
-    return {*deleted, *updated}
+def _fills_nulls(operations: List[Any], app: str, backward: bool, state: ProjectState, alias: str) -> bool:
+    """Whether an AlterField makes a field with a default required, for which Django sends an UPDATE."""
+    if not any(isinstance(operation, migrations.AlterField) for _, operation in flat(operations)):
+        return False
+    state = ProjectState({key: model.clone() for key, model in state.models.items()}, state.real_apps)  # renders no model
+    for operation in operations:
+        if isinstance(operation, migrations.SeparateDatabaseAndState):
+            if _fills_nulls(operation.database_operations, app, backward, state, alias):
+                return True
+        elif isinstance(operation, migrations.AlterField) and router.allow_migrate(alias, app, model_name=operation.model_name_lower):
+            model = state.models[app, operation.model_name_lower]
+            old, new = (operation.field, model.fields[operation.name]) if backward else (model.fields[operation.name], operation.field)
+            has_default = new.has_default() or getattr(new, "db_default", models.NOT_PROVIDED) is not models.NOT_PROVIDED
+            if old.null and not new.null and has_default and model.options.get("managed", True):
+                return True
+        operation.state_forwards(app, state)
+    return False

@@ -20,6 +20,7 @@ class Gap(NamedTuple):
 
 
 OUTSIDE_TRANSACTION = Gap("the migration can change rows outside a transaction")
+LOOSE_FILL = Gap("AlterField replaces NULLs with the default outside a transaction")
 ENDED_TRANSACTION = Gap("the migration ends its transaction by itself")
 SETS_ISOLATION = Gap("one script both sets the isolation level and changes rows")
 CALLERS_TRANSACTION = Gap("migrate was called inside a transaction")
@@ -29,6 +30,7 @@ PURGED = Gap("the copy was purged while the migration ran")
 
 _REMEDIES = {
     OUTSIDE_TRANSACTION: "Change the rows in an atomic migration, or with ForEachRow.",
+    LOOSE_FILL: "Move that AlterField into an atomic migration.",
     ENDED_TRANSACTION: "Change the rows in a migration that has no COMMIT or ROLLBACK.",
     SETS_ISOLATION: "Put SET TRANSACTION into a RunSQL of its own.",
 }
@@ -38,9 +40,11 @@ def gaps_in(found: Iterable[Dict[str, str]]) -> List[Gap]:
     return [Gap(gap["reason"], gap.get("table", "")) for gap in found]
 
 
-def refusal(migration: str, gaps: Sequence[Gap]) -> NotKept:
+def refusal(migration: str, gaps: Sequence[Gap], is_halfway: bool = False) -> NotKept:
     causes = printable("; ".join(f"{gap.table}: {gap.reason}" if gap.table else gap.reason for gap in gaps))
     remedy = _REMEDIES.get(gaps[0], f"Remove the cause and rerun this command; {LIMIT} sets the size limit.")
+    if is_halfway:
+        remedy = f"It has atomic = False, so whatever it did before that has been committed; undo that before you rerun it. {remedy}"
     return NotKept(
         f"{migration} was stopped, because the rows that it changes could not all be kept: {causes}",
         f'{remedy} To go on without a complete copy, set {KEEP_CHANGED} = "try", or no_copy = True in the class of this migration.',

@@ -20,7 +20,7 @@ from ..shared_statements import query
 from ..suggestion import target_flags
 from .forecast import added_columns, forecast
 from .log import ChangeLog, Terms
-from .triggers import Triggers, in_use_key, keeping_triggers
+from .triggers import Triggers, in_use_key
 from .watch import Watch
 
 _REASSIGN_NAMES = (migrations.RenameField, migrations.RenameModel, migrations.SeparateDatabaseAndState)
@@ -77,7 +77,7 @@ class ChangeKeeper:
         if self._has_tidied or self._connection.vendor != "postgresql" or not self._db.is_between_transactions():
             return
         self._has_tidied = True
-        db, triggers = self._db, Triggers(self._db, self._terms.lock_timeout, self._warn)
+        db, triggers = self._db, Triggers(self._db, self._terms.lock_timeout, self._warn, self._terms.lock_patience)
         try:
             if not db.value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"):
                 return
@@ -89,7 +89,7 @@ class ChangeKeeper:
             for log in logs:
                 triggers.disarm(log["log"])
                 triggers.close_log(log["log"], is_finished=False)
-            self._has_idle_triggers = not all([triggers.drop(trigger) for trigger in keeping_triggers(db, None)])
+            self._has_idle_triggers = not triggers.drop_idle()
         except (DatabaseError, InterfaceError) as error:
             self._warn(f"could not remove the keeping triggers of an earlier run; the next migrate tries again: {words_of(error)}")
 

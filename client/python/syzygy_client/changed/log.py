@@ -15,18 +15,18 @@ from ..databases import OPEN, Postgres, is_lock_timeout, state_of
 from ..dropped.config import Config
 from ..fence import words_of
 from ..lock_wait import LockNotGranted
-from ..shared_statements import block, query, statement
+from ..shared_statements import block, literal, query, statement
 from ..table_locks import SHARE_ROW_EXCLUSIVE
-from ..writes import Intent
+from ..writes import Intent, Write
 from .gaps import Gap, gaps_in
-from .triggers import Table, Triggers, in_use_key, keeping_triggers
+from .triggers import Deadline, Table, Triggers, in_use_key, keeping_triggers, patience_within
 
-TRY_PATIENCE_SECONDS = 30.0  # for a table, unless the copy is required; the migration itself may not need that lock
+TRY_PATIENCE_SECONDS = 30.0  # for all tables, unless the copy is required; the migration itself may need none of these locks
 
 _NO_PRIVILEGE = "42501"
 _BLOCKS_WRITERS = {"ShareLock", "ShareRowExclusiveLock", "ExclusiveLock", "AccessExclusiveLock"}
 _OWN_LOCKS = """
-select {counted}::text, mode from pg_catalog.pg_lock_status() join pg_catalog.pg_class c on c.oid = relation
+select {counted}::text, mode, c.oid::pg_catalog.regclass::text from pg_catalog.pg_lock_status() join pg_catalog.pg_class c on c.oid = relation
 where pid = pg_catalog.pg_backend_pid() and c.relkind in ('r', 'p') and mode <> 'AccessShareLock' and c.relname <> 'django_migrations'
   and {of_application}
 """.format(counted=statement("counted table"), of_application=statement("is a table of the application"))
@@ -34,6 +34,7 @@ where pid = pg_catalog.pg_backend_pid() and c.relkind in ('r', 'p') and mode <> 
 REFRESH_CACHES = "savepoint syzygy_arm; lock pg_catalog.pg_transform in access share mode; rollback to syzygy_arm; release syzygy_arm"
 _COLUMN_COUNT = "select (select relnatts from pg_catalog.pg_class where oid = {:d})"
 _LATER_COLUMNS = "select array(select attname::text from pg_catalog.pg_attribute where attrelid = {:d} and attnum > {:d})"
+_UNARMED_REASON = "select " + statement("unarmed reason") + " from (select {}::text) given (excuse)"
 
 
 class Terms(NamedTuple):
@@ -60,6 +61,7 @@ class ChangeLog:
         self._second: Optional[Postgres] = None
         self._opened: List[str] = []  # more than one if another process has purged or closed it
         self._locking_session: object = None  # the driver's connection that has in_use_key()
+        self._patience_left = patience_within(TRY_PATIENCE_SECONDS, terms.lock_patience)
         self.name: Optional[str] = None
         self.failure = ""  # why it could not be opened, as the reason of a gap
         self.excused: Dict[str, str] = {}  # for "watch changes"
@@ -78,20 +80,37 @@ class ChangeLog:
     def arm(self, tables: Sequence[Table], is_in_transaction: bool, may_rerun: bool = False) -> None:
         """`is_in_transaction`: the migration may hold locks. With `may_rerun`, it rather starts again than waits with them."""
         locks = self._db.raw(_OWN_LOCKS, fetch=True) if is_in_transaction else []
+        deadline = Deadline(self._patience_left)
         for table in tables:
-            modes = {mode for relation, mode in locks if relation == str(table["relation"])}
+            patience = self._terms.lock_patience if self._terms.config.requires_changes else deadline.share()
+            modes = {mode for relation, mode, _ in locks if relation == str(table["relation"])}
             try:
                 if modes & _BLOCKS_WRITERS:
                     self._arm_locked(table)
                 elif modes <= {"RowShareLock"} and not (locks and may_rerun) and self._open():
-                    self._arm_apart(table, is_patient=not locks)
+                    self._arm_apart(table, patience, is_patient=not locks)
             except (DatabaseError, InterfaceError) as error:
                 if self._db.is_closed():
                     raise
                 is_busy = isinstance(error, LockNotGranted) or is_lock_timeout(error)
                 self.excused[str(table["relation"])] = "lock" if is_busy else "privilege" if state_of(error) == _NO_PRIVILEGE else "refused"
+        self._patience_left = deadline.left()
         if self._db.transaction_state() == OPEN:
             self._db.raw(REFRESH_CACHES)
+
+    def locked_tables(self) -> Intent:
+        """Those whose writers the migration's transaction blocks."""
+        names = (name for _, mode, name in self._db.raw(_OWN_LOCKS, fetch=True) if mode in _BLOCKS_WRITERS)
+        return Intent(tuple(Write(name, "update") for name in sorted(set(names))))
+
+    def gaps_of_unarmed(self, tables: Sequence[Table]) -> List[Gap]:
+        """What a change of these tables would lack, after :meth:`arm`."""
+        found = []
+        for table in tables:
+            excuse = self.excused.get(str(table["relation"]))
+            if reason := self.failure or (excuse and self._db.value(_UNARMED_REASON.format(literal(excuse)))):
+                found.append(Gap(reason, f"{table['schema']}.{table['name']}" if table["schema"] != "public" else table["name"]))
+        return found
 
     def include_added_columns(self) -> bool:
         """A trigger ignores the columns that are newer than itself. Once committed, one may hold older values, as after a change of type."""
@@ -104,7 +123,7 @@ class ChangeLog:
 
     def has_written(self) -> bool:
         """In the migration's transaction."""
-        return any(mode == "RowExclusiveLock" for _, mode in self._db.raw(_OWN_LOCKS, fetch=True))
+        return any(mode == "RowExclusiveLock" for _, mode, _ in self._db.raw(_OWN_LOCKS, fetch=True))
 
     def tell(self, gaps: Sequence[Gap]) -> List[Gap]:
         """Warns about those that are new, and returns them."""
@@ -174,12 +193,9 @@ class ChangeLog:
             db.raw(f"select pg_catalog.pg_advisory_lock_shared({in_use_key(db.application)})")
             self._locking_session = db.connection.connection
 
-    def _arm_apart(self, table: Table, is_patient: bool) -> None:
+    def _arm_apart(self, table: Table, patience: float, is_patient: bool) -> None:
         if not is_patient:
-            return self._apart().run("arm table", self._arming(table))
-        patience = self._terms.lock_patience
-        if not self._terms.config.requires_changes:
-            patience = min(patience or TRY_PATIENCE_SECONDS, TRY_PATIENCE_SECONDS)
+            return self._apart().run("arm table", self._arming(table), patience)
         self._apart().run_when_free("arm table", self._arming(table), table, SHARE_ROW_EXCLUSIVE, patience)
 
     def _arm_locked(self, table: Table) -> None:
@@ -209,7 +225,7 @@ class ChangeLog:
                 self._second = Postgres(db.connection.copy(), db.application)
                 self._second.connection.set_autocommit(True)
             db = self._second
-        return Triggers(db, self._terms.lock_timeout, self._warn)
+        return Triggers(db, self._terms.lock_timeout, self._warn, self._terms.lock_patience)
 
     def _warn(self, text: str) -> None:
         self._terms.warn(f"{self._migration}: {text}")

@@ -6,9 +6,9 @@ instead be rolled back and run again.
 
 import json
 import re
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
-from typing import Any, Callable, Iterator, List, Optional, Sequence, Set, TypeVar
+from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Set, TypeVar
 
 from django.db import DatabaseError
 
@@ -21,7 +21,7 @@ from ..statements import ending, is_plain_query, precedes_queries, sets_isolatio
 from ..step_guard import is_guarded
 from ..writes import Intent, intent_of, may_write, overwrites_of, parts_of
 from . import gaps
-from .forecast import Forecast
+from .forecast import Forecast, renames_content_type
 from .gaps import Gap
 from .log import REFRESH_CACHES, ChangeLog
 from .triggers import Table, in_use_key
@@ -39,6 +39,7 @@ select {transaction}, pg_catalog.to_regproc('syzygy_dropped.' || {log} || '_watc
 _SWITCHES_TRIGGERS = re.compile(r"(?i)ABLE\s+(?:\w+\s+)?TRIGGER\b")
 _ADDS_COLUMN = re.compile(r"(?i)\bADD\s")
 _DYNAMIC = re.compile(r"(?i)\bEXECUTE\b")
+_DECLARES_CURSOR = re.compile(r"(?i)\bDECLARE\s.*\bCURSOR\b")
 _OUTDATES_FORECASTS = re.compile(r"(?i)\b(?:CREATE|ALTER|DROP|search_path)\b")
 T = TypeVar("T")
 
@@ -83,11 +84,20 @@ class Watch:
         elif not self._is_resumable:  # otherwise all processes share one log, which only the holder of the fence may open
             if not self._is_atomic:
                 self._expect_gap(gaps.OUTSIDE_TRANSACTION, self._forecast.has_loose_code)
-            self._arm_forecast()
+            if self._is_required:
+                self._refuse_gaps_after_commits()
+            tables = self._arm_forecast()
+            if self._is_required and not self._is_atomic and len(self._migration.operations) > 1:
+                if found := self._log.gaps_of_unarmed(tables):
+                    self.admit(found)
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
-        with replaced(self._migration, self._method, partial(self._run, getattr(self._migration, self._method))):
+        with ExitStack() as stack:
+            stack.enter_context(replaced(self._migration, self._method, partial(self._run, getattr(self._migration, self._method))))
+            for operation in filter(renames_content_type, self._migration.operations):
+                for name in "database_forwards", "database_backwards":
+                    stack.enter_context(replaced(operation, name, partial(self._run_unkept, getattr(operation, name))))
             yield
 
     def _run(self, method: Callable[..., T], state: Any, editor: Any, *more: Any, **named: Any) -> T:
@@ -106,6 +116,18 @@ class Watch:
             self._db.raw(do(statement("drop idle triggers")))
         return result
 
+    def _run_unkept(self, method: Callable[..., None], *arguments: Any) -> None:
+        """For a change that belongs to the schema's. A restore leaves the migration applied, so it must not undo that."""
+        if self._watched is None and self._watches_everything() and self._db.in_transaction():
+            self._begin()  # later, it would take the change for one that it has missed
+        is_watched = self._watched is not None
+        if is_watched:
+            self._check("pause")
+        with replaced(activity_of(self._db.connection), "is_generated", True):
+            method(*arguments)
+        if is_watched:
+            self._check("resume")
+
     def _is_behind_fence(self) -> bool:
         """The fence has already used the transaction, and starts another if the migration begins with SET TRANSACTION."""
         return self._is_atomic and is_guarded(self._db.connection)
@@ -121,7 +143,8 @@ class Watch:
 
     # ---- statements
 
-    def _statement(self, execute: Callable[..., T], sql: Any, *more: Any) -> T:
+    def _statement(self, execute: Callable[..., T], sql: Any, params: Any, many: bool, context: Dict[str, Any]) -> T:
+        more = params, many, context
         if not self._is_running or self._is_inside or self._is_nested:
             return execute(sql, *more)
         text = self._db.text_of(sql)
@@ -130,6 +153,8 @@ class Watch:
         else:
             with replaced(self, "_is_inside", True):
                 self._before(text)
+                if self._watched is not None and _opens_cursor(text, context) and self._db.transaction_state() == OPEN:
+                    self._arm_for(self._log.locked_tables())  # the server does not alter a table while this session's cursor reads it
                 result = execute(sql, *more)
                 if not is_plain_query(text):
                     self._after(text)
@@ -186,11 +211,12 @@ class Watch:
 
     # ---- arming
 
-    def _arm_forecast(self) -> None:
+    def _arm_forecast(self) -> List[Table]:
         tables, self._missed = self._missed, []
         if any(self._forecast.intent) and (self._is_atomic or self._forecast.runs_code):
             tables += [table for table in self._log.forecast(self._forecast.intent)["tables"] if table not in tables]
         self._log.arm(self._log.unarmed(tables), is_in_transaction=False)
+        return tables
 
     def _arm_for(self, intent: Intent) -> None:
         if not any(intent) or intent in self._intents:
@@ -311,8 +337,24 @@ class Watch:
         if has_code or any(map(self._may_overwrite, self._forecast.scripts)):
             self.admit([gap])
 
+    def _refuse_gaps_after_commits(self) -> None:
+        """The statements themselves would reveal these gaps only once a part of the migration has been committed."""
+        scripts = self._forecast.scripts
+        if any(ending(parts_of(sql)) and may_write(sql) for sql in scripts):
+            self.admit([gaps.ENDED_TRANSACTION])
+        if self._forecast.has_loose_fill:
+            self.admit([gaps.LOOSE_FILL])
+        if not self._is_atomic and len(scripts) > 1 and self._may_overwrite("\n;".join(scripts)):  # one may call another's function
+            self.admit([gaps.OUTSIDE_TRANSACTION])
+
     def admit(self, found: Sequence[Gap]) -> None:
         if self._is_required:
-            self._refusal = gaps.refusal(str(self._migration), found)
+            is_halfway = self._is_running and not (self._is_atomic or self._is_resumable)
+            self._refusal = gaps.refusal(str(self._migration), found, is_halfway)
             raise self._refusal
         self._log.record(found)
+
+
+def _opens_cursor(sql: str, context: Dict[str, Any]) -> bool:
+    """A server-side one, as iterator() does."""
+    return bool(getattr(context["cursor"], "name", None) or (not is_plain_query(sql) and _DECLARES_CURSOR.search(sql)))

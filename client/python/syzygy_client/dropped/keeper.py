@@ -31,6 +31,7 @@ from ..take_back.unrestored import NotRestored, TakenBack, taken_back, taken_bac
 from . import config, problems
 from .forecast import Forecast, drops_anything, forecast_operations, forecast_sql, keeps_no_copy
 from .reader import Loss, Reader
+from .standbys import copies_in_use
 from .step import Context, Copies, is_keeping
 from .store import Fence, Restorable, Store
 
@@ -287,8 +288,9 @@ class Keeper:
                     return
             if self._is_gate_paused():
                 return self._say("the expired copies of dropped data stay while the release gate is paused")
+            in_use = copies_in_use(self._store.db)
             with self._store.transaction():
-                removed = self._store.remove_expired()
+                removed = self._store.remove_expired(in_use)
             if removed:
                 self._say(f"removed the expired cop{'y' if len(removed) == 1 else 'ies'} {problems.listed(removed)}")
         except (DatabaseError, InterfaceError, Trouble, SyzygyError) as error:

@@ -150,8 +150,9 @@ class Store:
         self.db.raw(requesting(self._own))
         return bool(self.db.value(f"select exists {statement('expired copies')}"))
 
-    def remove_expired(self) -> List[str]:
-        return list(self._call("remove expired copies", self._own))
+    def remove_expired(self, in_use: Sequence[str] = ()) -> List[str]:
+        """`in_use`: the OIDs that standbys are reading."""
+        return list(self._call("remove expired copies", {**self._own, "in_use": list(in_use)}))
 
     # ---- in the step's own transaction
 
