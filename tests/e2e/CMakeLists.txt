@@ -81,7 +81,7 @@ syzygy_label(no-sanitizer e2e_capture_ordinary_changes e2e_daemon_proxies e2e_de
 # These depend on leases and timeouts that a program twenty times slower does not meet.
 syzygy_label(no-tsan e2e_capture_oracle e2e_daemon_hostile e2e_daemon_replicas e2e_daemon_restart e2e_daemon_restored_store e2e_daemon_store_secrets
   e2e_daemon_store_trouble e2e_gate_continuous_delivery e2e_gate_releases e2e_kill_loop e2e_migrate_fault_oracle e2e_migrate_guard
-  e2e_migrate_interrupted e2e_migrate_recovery e2e_tenants_oracle)
+  e2e_migrate_interrupted e2e_migrate_recovery e2e_tenants_oracle e2e_appliers_interruptions e2e_appliers_settings e2e_appliers_traffic)
 # These spend their time in code that has one thread.
 syzygy_label(no-tsan e2e_backfill_oracle e2e_check_advice_oracle e2e_check_answers e2e_check_drop_oracle e2e_check_lint e2e_cli_bad_input e2e_cli_json
   e2e_cli_local e2e_daemon_row_data e2e_dropped_restore_oracle e2e_formats_directories e2e_migrate_advice e2e_migrate_disagreement e2e_migrate_plan

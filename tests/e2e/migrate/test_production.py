@@ -5,7 +5,6 @@ Faults are in fault_oracle/.
 
 import itertools
 import os
-import random
 import signal
 import subprocess
 import threading
@@ -19,9 +18,8 @@ import psycopg
 
 from ..django.shop import INITIAL, STEPS, Shop
 from ..support.daemon import Daemon
-from ..support.locks import wait_until_blocked_by
 from ..support.pooler import Pooler
-from ..support.processes import BOUND, SLOWNESS, Process, wait_until
+from ..support.processes import BOUND, Process, wait_until
 from ..support.relay import Chunk, Relay
 from ..support.replication import Image, Server, Standby
 from ..support.site import Ended, Site, syzygy
@@ -281,40 +279,6 @@ class LockTest(ApplierTest):
     def test_the_application_is_not_the_victim_of_a_deadlock(self) -> None:
         transaction = "BEGIN; INSERT INTO sales VALUES (1); SELECT FROM shops; COMMIT; SELECT pg_sleep(0.05)"
         self.migrate_against_the_lock_order(2, lambda: transaction, between="SELECT pg_sleep(0.7);\n")
-
-    def test_a_stronger_lock_does_not_abort_a_request_that_reads_and_then_writes(self) -> None:
-        self.migrate(m0001_shops="CREATE TABLE shops (id int PRIMARY KEY);")
-        change = """SET LOCAL deadlock_timeout = '10min'; SET LOCAL lock_timeout = '1min';
-            CREATE TABLE faxes (shop int REFERENCES shops); SELECT pg_advisory_xact_lock(1); ALTER TABLE shops ADD COLUMN zone text;"""
-        has_asked = "SELECT bool_or(NOT granted) OR count(*) = 1 FROM pg_locks WHERE relation = 'shops'::regclass"
-        with self.connect() as request:
-            request.execute("SELECT pg_advisory_lock(1)")
-            migration = self.start_migrate(m0002_zone=change)
-            wait_until_blocked_by(request)
-            request.execute("BEGIN; SELECT FROM shops; SELECT pg_advisory_unlock(1)")
-            wait_until("the step has asked for the stronger lock", lambda: self.column(has_asked) == [True])
-            request.execute("DELETE FROM shops; COMMIT")
-        wait_until("the migration has ended", lambda: not migration.running())
-        self.assertEqual(self.columns("shops"), ["id", "zone"], migration.output())
-
-    def test_two_tables_that_are_never_free_are_locked_in_the_order_that_works(self) -> None:
-        self.migrate_against_the_lock_order(
-            8, lambda: "INSERT INTO sales VALUES (1); SELECT pg_sleep(0.02 + random() / 25); SELECT FROM shops"
-        )
-
-    def test_partitions_share_one_lock_timeout(self) -> None:
-        """Waiting for each partition in turn would block the parent for about 10 s."""
-        numbers = range(40)
-        partitions = "".join(f"CREATE TABLE meters_{n} PARTITION OF meters FOR VALUES IN ({n});\n" for n in numbers)
-        self.migrate(m0001_meters=f"CREATE TABLE meters (site int) PARTITION BY LIST (site);\n{partitions}")
-        self.site.write(m0002_unit="ALTER TABLE meters ADD COLUMN unit text;")
-        readers = [lambda n=n: f"SELECT FROM meters_{n}; SELECT pg_sleep({random.uniform(0.4, 0.6)})" for n in numbers]
-        through_parent = f"SET lock_timeout = '{4 * SLOWNESS}s'; SELECT FROM meters WHERE site = 0; COMMIT; SELECT pg_sleep(0.05)"
-        with self.application(*readers, lambda: through_parent) as errors:
-            ended = self.try_migrate("--lock-timeout", "1s", "--lock-patience", "8s")
-        self.assertEqual(errors, [])
-        self.assertIn(ended.code, (0, FAILED), ended.err)
-        self.assertEqual(self.columns("meters"), ["site"] if ended.code else ["site", "unit"])
 
     def test_a_file_that_sets_search_path_does_not_queue_behind_a_report(self) -> None:
         self.migrate(m0001_items="CREATE SCHEMA shop; CREATE TABLE shop.items (id int);")
