@@ -175,7 +175,10 @@ class Etcd(Process):
 
 
 class Postgres:
-    """A server of our own, as the user postgres where we are root: it refuses to run as root."""
+    """A server of our own, as the user postgres where we are root: it refuses to run as root.
+
+    The role `bench` is a superuser, because measurements begin with a CHECKPOINT, and pgroll installs event triggers.
+    """
 
     def __init__(self, bench: Bench, fsync: bool = True) -> None:
         finder = Path(__file__).parents[2] / "scripts/postgres.sh"

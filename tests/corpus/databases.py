@@ -15,7 +15,7 @@ from functools import cached_property
 from pathlib import Path
 from urllib.parse import quote
 
-from tests.e2e.support.postgres import Postgres
+from tests.e2e.support.postgres import SUPERUSER, Postgres
 from tests.e2e.support.processes import BOUND
 
 from .formats import Migration
@@ -92,12 +92,15 @@ def is_history(table: str) -> bool:
 
 
 class PostgresDatabase:
-    """Roles belong to the whole server, so `drop` also removes those that were created after this database."""
+    """Belongs to the superuser, because the public histories create roles and untrusted extensions.
+
+    Roles belong to the whole server, so `drop` also removes those that were created after this database.
+    """
 
     def __init__(self, server: Postgres, name: str, search_path: str = "", template: str = "template1") -> None:
         self.server, self.name, self.search_path = server, name, search_path
-        self.url = server.url.removesuffix("postgres") + name + (f"?options={quote(f'-csearch_path={search_path}')}" if search_path else "")
-        with server.connect("postgres") as connection:
+        self.url = server.url_of(name, SUPERUSER) + (f"?options={quote(f'-csearch_path={search_path}')}" if search_path else "")
+        with server.connect("postgres", SUPERUSER) as connection:
             connection.execute(f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY FILE_COPY")
             self._roles = connection.execute("SELECT rolname FROM pg_roles").fetchall()
 
@@ -105,7 +108,7 @@ class PostgresDatabase:
         return PostgresDatabase(self.server, name, self.search_path, self.name)
 
     def drop(self) -> None:
-        with self.server.connect("postgres") as connection:
+        with self.server.connect("postgres", SUPERUSER) as connection:
             connection.execute(f"DROP DATABASE {self.name} WITH (FORCE)")
             for (role,) in set(connection.execute("SELECT rolname FROM pg_roles")) - set(self._roles):
                 connection.execute(f'DROP ROLE "{role}"')
@@ -140,7 +143,7 @@ class PostgresDatabase:
         return schema
 
     def _rows(self) -> Iterator[tuple[str, Row]]:
-        with self.server.connect(self.name) as connection:
+        with self.server.connect(self.name, SUPERUSER) as connection:
             tables = connection.execute(
                 "SELECT c.oid::regclass::text, relname, relkind FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
                 "WHERE relkind IN ('r', 'S') AND nspname <> ALL (%s) AND nspname !~ '^pg_' AND pg_relation_size(c.oid) > 0",
@@ -153,7 +156,7 @@ class PostgresDatabase:
 
     def value_for(self, column: str, sql: str) -> str:
         """An expression of the type that this column has in a table that `sql` names."""
-        with self.server.connect(self.name) as connection:
+        with self.server.connect(self.name, SUPERUSER) as connection:
             found = connection.execute(
                 "SELECT CASE WHEN typname = 'uuid' THEN 'gen_random_uuid()' WHEN typcategory = 'D' THEN $$'2000-01-01 00:00'$$ "
                 "  WHEN typcategory = 'A' THEN $$'{}'$$ ELSE (SELECT quote_literal(min(enumlabel)) FROM pg_enum WHERE enumtypid = t.oid) END "

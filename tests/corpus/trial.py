@@ -155,7 +155,7 @@ class Trial:
 
     def _verify(self, applied: str) -> None:
         """Its findings are the project's own faults. Only the URL of --scratch can give it a search path."""
-        scratch = ["--scratch", f"{self.server.url}?search_path={self.project.search_path}"] if self.project.search_path else []
+        scratch = ["--scratch", f"{self.server.scratch_url}?search_path={self.project.search_path}"] if self.project.search_path else []
         self._unless_refused("verify", "--down", "--from", applied, *scratch, codes=(0, 1), refused=2)
 
     def _unless_refused(self, command: str, *flags: str, codes: tuple[int, ...], refused: int) -> None:

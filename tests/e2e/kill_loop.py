@@ -211,8 +211,7 @@ class Round:
         finally:
             for _, run in self.runs:
                 run.stop(signal.SIGKILL)
-            with self.field.targets.connect("postgres") as connection:
-                connection.execute(f'DROP DATABASE IF EXISTS "{self.name}" WITH (FORCE)'.encode())
+            self.field.targets.drop_database(self.name)
 
     def strike_while_starting(self, parties: List[str]) -> None:
         early = {"nobody yet": 0, "1 of 3": 1, "2 of 3": 2}.get(self.plan.moment)

@@ -5,7 +5,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from tests.e2e.support.postgres import Postgres
+from tests.e2e.support.postgres import SUPERUSER, Postgres
 
 from .dump import definitions_in
 from .ledger import Row
@@ -24,7 +24,7 @@ class Database:
         self.url = f"postgresql://{name}@127.0.0.1:{server.port}/{name}"
         self.application_url = self.url.replace("@", "_app@")  # has the lock timeout, which migrations must not inherit
         server.create_database(name)
-        self._connection = server.connect(name)
+        self._connection = server.connect(name, SUPERUSER)
         self.major_version = self._connection.info.server_version // 10000
         self._connection.execute(f"""
             CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name};
@@ -47,7 +47,7 @@ class Database:
 
     @contextmanager
     def locking(self, table: Table, row_id: int) -> Iterator[None]:
-        with self._server.connect(self._name) as connection, connection.transaction():
+        with self._server.connect(self._name, self._name) as connection, connection.transaction():
             connection.execute(f"SELECT FROM {table.name} WHERE id = %s FOR UPDATE", [row_id])
             yield
 

@@ -153,7 +153,7 @@ def _environment(server: Postgres, database: Database) -> dict[str, str]:
         **GIT_SETTINGS,
         "PATH": os.pathsep.join([*(os.path.dirname(os.path.abspath(one)) for one in programs), os.environ["PATH"]]),
         "DATABASE_URL": database.url,
-        "SYZYGY_SCRATCH": server.url,
+        "SYZYGY_SCRATCH": server.scratch_url,
         "TZ": "UTC",
         "PYTHONDONTWRITEBYTECODE": "1",
     }

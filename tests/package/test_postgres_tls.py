@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 from tests.e2e.support.certificates import self_signed
-from tests.e2e.support.postgres import Postgres
+from tests.e2e.support.postgres import SUPERUSER, Postgres
 from tests.e2e.support.processes import wait_until
 from tests.package.system import PackageTest, built
 
@@ -17,7 +17,7 @@ class SystemAuthoritiesTest(PackageTest):
         cls.addClassCleanup(cls.postgres.close)
         cls.certificate, key = self_signed(f"{cls.postgres.data}/server", "localhost")
         shutil.chown(key, "postgres")
-        with cls.postgres.connect("postgres") as connection:
+        with cls.postgres.connect("postgres", SUPERUSER) as connection:
             connection.execute("ALTER SYSTEM SET ssl = on")
             connection.execute("SELECT pg_reload_conf()")
         wait_until("PostgreSQL uses TLS", cls.uses_tls)

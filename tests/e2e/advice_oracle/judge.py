@@ -15,11 +15,12 @@ from ..split_oracle.results import Trace, Violation
 from ..split_oracle.servers import Database, start_postgres
 from ..split_oracle.snapshot import read_catalog
 from ..split_oracle.tables import APPLICATION
+from ..support.postgres import SUPERUSER
 from .advice import Draft
 from .author import Checkout
 from .subjects import Subject
 
-_MIGRATOR = Migrator("postgres", "UTC", "ISO, MDY")
+_MIGRATOR = Migrator(SUPERUSER, "UTC", "ISO, MDY")  # the subjects include statements that only a superuser may run
 _STATEMENTS_OF_EACH_RELEASE = 12
 _FIRST_NUMBER = 1000
 _WIDENED_SEQUENCE = re.compile(r"_seq\"? is 'bigint .*, expected 'integer ")  # with its serial column, as docs/split.md says
@@ -55,7 +56,7 @@ class Server:
         self._postgres = start_postgres("")
         self._names = (f"copy_{number}" for number in itertools.count())
         self._templates: dict[tuple[object, ...], str] = {}
-        self._admin = self._postgres.connect("postgres")
+        self._admin = self._postgres.connect("postgres", SUPERUSER)
         self._admin.execute(f"ALTER ROLE {APPLICATION} SUPERUSER; CREATE ROLE clerk")
 
     def template_for(self, subject: Subject, checkout: Checkout) -> str:
@@ -63,7 +64,7 @@ class Server:
         if (key := (subject.format, *subject.earlier)) not in self._templates:
             with closing(Database(self._postgres, next(self._names))) as database:
                 checkout.write_earlier()
-                applied = checkout.syzygy("migrate", "--local", "--database", database.url("postgres")).code == 0
+                applied = checkout.syzygy("migrate", "--local", "--database", database.url(_MIGRATOR.role)).code == 0
             self._templates[key] = database.name if applied else ""
         return self._templates[key]
 
@@ -172,7 +173,7 @@ def _harm_of(action: Callable[..., None], *arguments: object, **options: object)
 
 
 def _migrate(checkout: Checkout, database: Database, stage: str) -> None:
-    ended = checkout.syzygy("migrate", "--local", "--database", database.url("postgres"), stage)
+    ended = checkout.syzygy("migrate", "--local", "--database", database.url(_MIGRATOR.role), stage)
     if "would be affected by row-level security policy" in ended.err:
         raise _CannotJudge
     if ended.code != 0:

@@ -12,6 +12,7 @@ import unittest
 from typing import Any
 
 from ..support.pooler import Pooler
+from ..support.postgres import OWNER, administer
 from ..support.processes import BOUND, SLOWNESS, Process, wait_until
 from ..support.replication import Image, Server, Standby
 from ..support.site import CliTest, Ended, Site, syzygy
@@ -508,11 +509,12 @@ class OnlyOnPostgres(BackfillTest):
     def test_roles_with_few_privileges(self) -> None:
         self.prepare(orders(100))
         role = "owner_" + self.at.database.rsplit("/", 1)[1]
-        self.sql(
+        administer(
+            self.at.database,
             f"""CREATE ROLE {role} LOGIN; ALTER TABLE orders OWNER TO {role}; GRANT USAGE ON SCHEMA syzygy TO {role};
-                GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA syzygy TO {role}"""
+                GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA syzygy TO {role}; GRANT {role} TO {OWNER}""",
         )
-        superuser, limited = self.at.database, self.at.database.replace("postgres@", role + "@")
+        owner, limited = self.at.database, self.at.database.replace("postgres@", role + "@")
         self.at.database = limited
         self.split_a_new_column()
         self.expect(0, self.local(), "cannot show or pause this backfill")
@@ -520,7 +522,7 @@ class OnlyOnPostgres(BackfillTest):
 
         self.at.write(m0009_fill=BACKGROUND)
         self.expect(80, self.local(), "CREATE on the schema")
-        self.at.database = superuser
+        self.at.database = owner
         self.expect(0, self.local())
         self.at.database = limited
         self.sql("ALTER TABLE orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
@@ -538,6 +540,7 @@ class OnlyOnPostgres(BackfillTest):
         self.addCleanup(standby.close)
         self.at = self.site(m0001_schema=orders(100))
         self.at.database = primary.url
+        primary.administer(f"GRANT pg_read_all_stats TO {OWNER}")
         self.expect(0, self.local())
         standby.catch_up()
         standby.value("SELECT pg_wal_replay_pause()")

@@ -4,6 +4,7 @@ import os
 import signal
 import unittest
 
+from ..support.postgres import OWNER
 from ..support.processes import wait_until
 from ..support.replication import Image, Server, Standby
 from . import test_commands
@@ -20,6 +21,7 @@ class SilentStandby(test_commands.BackfillTest):
         self.addCleanup(standby.close)
         self.at = self.site(m0001_schema=orders(100))
         self.at.database = primary.url
+        primary.administer(f"GRANT pg_read_all_stats TO {OWNER}")
         self.expect(0, self.local())
         standby.catch_up()
 

@@ -62,8 +62,7 @@ class PostgresDatabase:
 
     def close(self) -> None:
         self._connection.close()
-        with self._server.connect("postgres") as connection:
-            connection.execute(f"DROP DATABASE {self._name} WITH (FORCE)")
+        self._server.drop_database(self._name)
 
 
 class SqliteDatabase:

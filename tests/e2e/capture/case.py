@@ -49,7 +49,7 @@ class CaptureTest(CliTest):
         return project
 
     def capture(self, project: Project, *more: str, code: int = 0, **env: str) -> Ended:
-        return self.ends(code, project.syzygy("capture", "--scratch", self.postgres.url, *more, **env))
+        return self.ends(code, project.syzygy("capture", "--scratch", self.postgres.scratch_url, *more, **env))
 
     def ends(self, code: int, run: Ended, *said: str) -> Ended:
         self.assertEqual(run.code, code, run.out + run.err)

@@ -28,7 +28,7 @@ class BranchTest(CaptureTest):
             'dir = "migrations"\nsteps_files = true\n[capture]\nhistory = "alembic_version.version_num"\nsources = "versions"\n'
             f'status = "{tool} status"\nrun = "{tool} up"\nrun_to = "{tool} up {{id}}"\n'
         )
-        self.git = Repository(self.root, SYZYGY_SCRATCH=self.postgres.url)
+        self.git = Repository(self.root, SYZYGY_SCRATCH=self.postgres.scratch_url)
         self.revision("a1", "", *ACCOUNTS)
         self.git.must("syzygy capture")
         self.git.commit(".")

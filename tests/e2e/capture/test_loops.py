@@ -26,7 +26,7 @@ class Loops(AlembicTest):
         return {problem["rule"]: [fix["code"] for fix in problem["fixes"]] for problem in problems}
 
     def split(self, project: Alembic, code: int, *said: str) -> None:
-        self.ends(code, project.syzygy("split", SYZYGY_SCRATCH=self.postgres.url), *said)
+        self.ends(code, project.syzygy("split", SYZYGY_SCRATCH=self.postgres.scratch_url), *said)
 
     def advance(self, project: Alembic) -> None:
         for arguments in (["add", "."], ["commit", "-m", "release"], ["branch", "-f", "main"]):

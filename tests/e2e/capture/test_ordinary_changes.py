@@ -58,7 +58,7 @@ class ChangeTest(CaptureTest):
         shutil.copytree(self.first_release(), project.root)
         self.ends(0, project.syzygy("migrate", "--local", database=database))
         sql(database, ROWS)
-        author = Repository(project.root, **project.environment(), SYZYGY_SCRATCH=self.postgres.url)
+        author = Repository(project.root, **project.environment(), SYZYGY_SCRATCH=self.postgres.scratch_url)
         author.must("git switch -qc change")
         project.edit(*edits)
         self.ends(0, project.generate(2, database))

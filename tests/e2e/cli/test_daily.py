@@ -65,7 +65,7 @@ class MissingDatabase(ProjectTest):
 
     def test_a_role_that_may_not_create_it_is_told(self):
         project = self.project(True, m0001_users=TABLE)
-        project.sql("CREATE ROLE modest LOGIN")
+        project.administer("CREATE ROLE modest LOGIN")
         url = project.env["DATABASE_URL"].replace("postgres@", "modest@") + "_new"
         self.ends(66, project.run(*LOCAL, DATABASE_URL=url), "could not be created: permission denied")
 

@@ -8,7 +8,7 @@ import unittest
 from typing import Dict, List
 
 from ..support.daemon import Daemon
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import ScratchDirectory
 from ..support.site import CliTest, Site, nobody, syzygy
 
@@ -135,7 +135,7 @@ class Doctor(CliTest):
     def test_the_role_lacks_rights(self) -> None:
         site = self.site(True, m0001_users=USERS)
         name = site.database.rsplit("/", 1)[1]
-        with self.postgres.connect(name) as connection:
+        with self.postgres.connect(name, SUPERUSER) as connection:
             connection.execute("CREATE ROLE nobody_special LOGIN")
             site.database = site.database.replace("postgres@", "nobody_special@")
             for _ in range(4):  # each command that it prints mends what it names, as it stands

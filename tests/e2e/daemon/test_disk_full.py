@@ -7,7 +7,7 @@ import urllib.request
 from typing import Any, Dict, List, Tuple
 
 from ..support.daemon import Daemon
-from ..support.postgres import Postgres
+from ..support.postgres import OWNER, SUPERUSER, Postgres
 from ..support.processes import BOUND, wait_until
 from ..support.site import LEASE, PARTIES, Site
 from ..support.small_disk import SmallDisk
@@ -32,8 +32,8 @@ class DiskFull(unittest.TestCase):
         self.store = Postgres(disk=self.disk, all_there=all_there)
         self.addCleanup(self.store.close)
         if not all_there:
-            with self.store.connect("postgres") as connection:
-                connection.execute(f"CREATE TABLESPACE small LOCATION '{self.disk.path}'".encode())
+            with self.store.connect("postgres", SUPERUSER) as connection:
+                connection.execute(f"CREATE TABLESPACE small OWNER {OWNER} LOCATION '{self.disk.path}'".encode())
                 connection.execute("ALTER SYSTEM SET default_tablespace = 'small'")
                 connection.execute("SELECT pg_reload_conf()")
             wait_until("new tables go to the small disk", lambda: self.shown("default_tablespace") == "small")

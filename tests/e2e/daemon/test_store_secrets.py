@@ -13,7 +13,7 @@ from pathlib import Path
 
 from ..support.certificates import self_signed
 from ..support.daemon import Daemon
-from ..support.postgres import Postgres
+from ..support.postgres import OWNER, SUPERUSER, Postgres
 from ..support.processes import BOUND, Process, ScratchDirectory, free_port, listens, wait_until
 from ..support.redis import Redis
 from ..support.site import nobody, syzygy
@@ -50,9 +50,8 @@ class Secrets(unittest.TestCase):
         """With a role keeper that logs in by `method`, after the next restart."""
         postgres = Postgres()
         self.addCleanup(postgres.close)
-        with postgres.connect("postgres") as connection:
-            connection.execute("CREATE ROLE keeper LOGIN PASSWORD 'spring'; GRANT CREATE ON DATABASE postgres TO keeper")
-        Path(postgres.data, "pg_hba.conf").write_text(f"host all postgres 127.0.0.1/32 trust\n{method}\n")
+        postgres.administer("CREATE ROLE keeper LOGIN PASSWORD 'spring'; GRANT CREATE ON DATABASE postgres TO keeper")
+        Path(postgres.data, "pg_hba.conf").write_text(f"host all {OWNER},{SUPERUSER} 127.0.0.1/32 trust\n{method}\n")
         return postgres
 
     def test_a_postgresql_password_file(self) -> None:
@@ -62,7 +61,7 @@ class Secrets(unittest.TestCase):
         store = f"postgresql://keeper@127.0.0.1:{postgres.port}/postgres?passfile={passfile}"
         daemon = self.serve(store)
 
-        with postgres.connect("postgres") as connection:
+        with postgres.connect("postgres", SUPERUSER) as connection:
             connection.execute("ALTER ROLE keeper PASSWORD 'summer'")
         check = [os.environ["SYZYGYD"], "store", "check", "--store", store]
         stale = subprocess.run(check, capture_output=True, text=True, timeout=BOUND)

@@ -11,7 +11,7 @@ import urllib.request
 from typing import Any, List, Optional, Tuple
 
 from ..support.daemon import Daemon
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import BOUND, wait_until
 from ..support.redis import Redis
 from ..support.site import LEASE, PARTIES, Ended, Site, syzygy
@@ -185,7 +185,7 @@ class PostgresInTrouble(Trouble, unittest.TestCase):
         return [self.store.pid, *map(int, children)]
 
     def refuse_writes(self, on: bool) -> None:
-        with self.store.connect("postgres") as connection:
+        with self.store.connect("postgres", SUPERUSER) as connection:
             connection.execute("SET default_transaction_read_only = off")
             connection.execute(f"ALTER SYSTEM SET default_transaction_read_only = {'on' if on else 'off'}".encode())
             connection.execute("SELECT pg_reload_conf()")
@@ -219,8 +219,7 @@ class PostgresInTrouble(Trouble, unittest.TestCase):
         wait_until("the daemon says why it is not ready", lambda: re.search(self.refusing, get(self.daemon, "/readyz")[1]), BOUND)
         joined = self.join()
         self.assertIn(joined.code, (69, 75), joined.err)
-        with self.store.connect("postgres") as connection:
-            connection.execute("SELECT pg_promote()")
+        self.store.administer("SELECT pg_promote()")
         self.all_goes_on()
 
     def test_it_is_dropped(self) -> None:

@@ -69,7 +69,7 @@ class ObservedTest(StagedTest):
 
     def reset_database(self):
         with self.postgres.connect("postgres") as connection:
-            connection.execute("DROP DATABASE IF EXISTS observed (FORCE)")
+            self.postgres.drop_database("observed")
             connection.execute(f"CREATE DATABASE observed TEMPLATE {self.template.database}")
 
     def change(self, operations=PYTHON, code="pass", atomic=True, no_copy=False, start=ORDERS_OF_APPS):

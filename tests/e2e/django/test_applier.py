@@ -10,7 +10,7 @@ import psycopg
 
 from ..support.daemon import Daemon
 from ..support.pooler import Pooler
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import SLOWNESS, Process, free_port, wait_until
 from .shop import FILL, HOLD, INITIAL, PARTIES, SETTINGS, STEPS, Shop
 
@@ -120,7 +120,7 @@ class ApplierTest(unittest.TestCase):
 
     def deadlock(self, shop: Shop) -> str:
         """The application holds shop_order and waits for shop_crate. The migration fails; returns its output."""
-        with self.postgres.connect(shop.database) as gate, self.postgres.connect(shop.database) as application:
+        with self.postgres.connect(shop.database) as gate, self.postgres.connect(shop.database, SUPERUSER) as application:
             gate.execute("SELECT pg_advisory_lock(1)")
             process = self.alone(shop, SHOP_SQL=GATE)
             self.at_gate(shop)

@@ -72,7 +72,7 @@ class CountsTest(ObservedTest):
         self.assertEqual(counts(steps[1]), {"tags": (0, 0, 1)})
 
     def test_a_failed_reading_does_not_fail_the_migration(self):
-        self.execute("ALTER FUNCTION pg_stat_get_xact_tuples_deleted RENAME TO missing")
+        self.postgres.administer("ALTER FUNCTION pg_stat_get_xact_tuples_deleted RENAME TO missing", self.shop.database)
         self.change(code=DELETE)
         self.assertIn("some or all of its row counts are unknown", self.manage("migrate"))
         self.assertEqual(len(self.rows()[0]), ORDERS - 10)

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from ..support.daemon import get_json, post_json
 from ..support.pooler import Pooler
+from ..support.postgres import OWNER, administer
 from .staged import REMOVE, STAGES
 from .test_online import RENAME, SIZE, OnlineTest
 from .test_stage_packages import INSTALLED
@@ -157,14 +158,16 @@ class DroppedTest(OnlineTest):
         self.assertEqual((self.columns(), self.copies()), ([], []))
 
     def test_row_security_stops_the_migration_until_the_advice_is_followed(self):
-        self.execute(
-            "CREATE ROLE keeper LOGIN; CREATE SCHEMA syzygy_dropped AUTHORIZATION keeper; GRANT ALL ON SCHEMA public, syzygy TO keeper; "
-            "GRANT ALL ON ALL TABLES IN SCHEMA public, syzygy TO keeper; "
-            "ALTER TABLE shop_order OWNER TO keeper, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
+        url = self.postgres.url_of(self.shop.database)
+        administer(
+            url,
+            f"CREATE ROLE keeper LOGIN ROLE {OWNER}; CREATE SCHEMA syzygy_dropped AUTHORIZATION keeper; "
+            "GRANT ALL ON SCHEMA public, syzygy TO keeper; GRANT ALL ON ALL TABLES IN SCHEMA public, syzygy TO keeper; "
+            "ALTER TABLE shop_order OWNER TO keeper, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY",
         )
         self.shop.write("settings.py", STAGES + KEEP + 'DATABASES["default"]["USER"] = "keeper"\n')
         self.change(REMOVE)
-        self.execute(self.manage("migrate", code=1).partition("administrator run: ")[2].partition(";")[0])
+        administer(url, self.manage("migrate", code=1).partition("administrator run: ")[2].partition(";")[0])
         self.manage("migrate")
         self.assertEqual(self.copies(), [NOTES])
 

@@ -5,6 +5,7 @@ import os
 import subprocess
 
 from ..support.pooler import Pooler
+from ..support.postgres import OWNER, SUPERUSER, administer
 from .rounds import RoundsCase
 from .shop import ANOTHER_VENDOR, FILL, HOLD, INITIAL, PARTIES, STEPS
 
@@ -106,9 +107,14 @@ class WithoutQuorumTest(RoundsCase):
 
     def test_a_database_whose_guard_requires_a_token(self) -> None:
         shop = self.shop({"0001_initial": INITIAL, "0002_size!": STEPS["0003_size"]})
-        url = f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{shop.database}"
+        url = self.postgres.url_of(shop.database, SUPERUSER)
         install = [os.environ["SYZYGY"], "guard", "install", "--mode", "require", "--database", url]
         subprocess.run(install, check=True, stdout=subprocess.DEVNULL, timeout=60)
+        administer(
+            url,
+            f"SET syzygy.reason = 'setup'; GRANT USAGE ON SCHEMA syzygy TO {OWNER}; "
+            f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA syzygy TO {OWNER}",
+        )
         self.ended(shop, shop.together())
         self.assertEqual(shop.recorded(), ["0001_initial", "0002_size"])
         self.ended(shop, [shop.migrate("eu-west", "shop", "zero", quorum=0)])

@@ -85,7 +85,8 @@ class ProjectsTest(RoundsCase):
     def test_a_role_that_may_not_make_the_fence_is_told_what_grants_it(self) -> None:
         shop = self.shop()
         with self.postgres.connect(shop.database) as owner:
-            owner.execute("CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app")
+            self.postgres.administer("CREATE ROLE app LOGIN")
+            owner.execute("GRANT ALL ON SCHEMA public TO app")
             shop.write("settings.py", SETTINGS.replace('"USER": "postgres"', '"USER": "app"'))
             refused = shop.migrate("eu-west")
             self.assertEqual(refused.wait(), 66, refused.output())

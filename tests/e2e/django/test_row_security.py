@@ -8,28 +8,15 @@ from ..support.pooler import Pooler
 from .staged import STAGES
 from .test_online import OnlineTest
 
-AS_OWNER = STAGES + 'DATABASES["default"]["USER"] = "migrator"\n'
 FORCE = "ALTER TABLE {0} ENABLE ROW LEVEL SECURITY; ALTER TABLE {0} FORCE ROW LEVEL SECURITY"
 READ = 'migrations.RunPython(lambda apps, _: print("rows:", len(list(apps.get_model("shop", "Order").objects.iterator()))))'
 COPY = 'migrations.RunSQL("INSERT INTO copies SELECT note FROM shop_order")'
 
 
 class RowSecurityTest(OnlineTest):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        with cls.postgres.connect("postgres") as connection:
-            connection.execute("CREATE ROLE migrator LOGIN")
-
     def setUp(self):
         super().setUp()
-        self.shop.write("settings.py", AS_OWNER)
-        self.execute(
-            "CREATE TABLE copies (note text); GRANT ALL ON SCHEMA public, syzygy TO migrator; "
-            "GRANT ALL ON ALL TABLES IN SCHEMA public, syzygy TO migrator; "
-            "ALTER TABLE shop_order OWNER TO migrator; ALTER TABLE copies OWNER TO migrator; "
-            f"{FORCE.format('shop_order')}; CREATE POLICY first ON shop_order USING (id = 1)"
-        )
+        self.execute(f"CREATE TABLE copies (note text); {FORCE.format('shop_order')}; CREATE POLICY first ON shop_order USING (id = 1)")
 
     def assert_stops(self, operations, atomic=True, **environment):
         self.shop.step("0002_data", operations, "0001_initial", atomic=atomic)
@@ -45,7 +32,7 @@ class RowSecurityTest(OnlineTest):
         self.shop.step("0002_data", READ, "0001_initial", more="allow_filtered_rows = True")
         self.shop.step("0003_data", READ, "0002_data")
         self.assertIn("rows: 1", self.manage("migrate", code=1))
-        self.shop.write("settings.py", AS_OWNER + 'SYZYGY_ALLOW_FILTERED_ROWS = ["shop.0003_data"]\n')
+        self.shop.write("settings.py", STAGES + 'SYZYGY_ALLOW_FILTERED_ROWS = ["shop.0003_data"]\n')
         self.assertIn("rows: 1", self.manage("migrate"))
 
     def test_a_policy_that_the_migration_itself_enables(self):
@@ -54,7 +41,7 @@ class RowSecurityTest(OnlineTest):
         self.assert_stops(f'migrations.RunSQL("{FORCE.format("shop_order")}; INSERT INTO copies SELECT note FROM shop_order")')
 
     def test_plainly_true_policies_exempt_the_role(self):
-        self.execute("CREATE POLICY everything ON shop_order TO migrator USING (true)")
+        self.execute("CREATE POLICY everything ON shop_order TO CURRENT_USER USING (true)")
         self.execute("CREATE POLICY but ON shop_order AS RESTRICTIVE USING (id > 1)")
         self.assert_stops(READ)
         self.execute("DROP POLICY but ON shop_order")
@@ -62,7 +49,7 @@ class RowSecurityTest(OnlineTest):
 
     def test_a_plainly_true_table_is_usable_beside_a_filtered_one(self):
         self.execute(f"{FORCE.format('copies')}; CREATE POLICY everything ON copies USING (true)")
-        self.execute("CREATE VIEW notes WITH (security_invoker) AS SELECT note FROM shop_order; GRANT SELECT ON notes TO migrator")
+        self.execute("CREATE VIEW notes WITH (security_invoker) AS SELECT note FROM shop_order")
         for atomic in (True, False):
             self.assert_stops(COPY.replace("shop_order", "notes"), atomic)
         self.shop.step("0002_data", "migrations.RunSQL(\"INSERT INTO copies VALUES ('a'); UPDATE copies SET note = 'b'\")", "0001_initial")
@@ -78,18 +65,14 @@ class RowSecurityTest(OnlineTest):
 
     def test_a_first_deployment_is_exempt(self):
         self.postgres.create_database("first")
-        with self.postgres.connect("first") as connection:
-            connection.execute("GRANT ALL ON SCHEMA public TO migrator")
         self.shop.step("0002_data", f'migrations.RunSQL("{FORCE.format("shop_order")}"), {READ}', "0001_initial")
         self.assertIn("rows: 0", self.manage("migrate", SHOP_DATABASE="first", SYZYGY_TARGET=""))
 
     def test_a_pooler_does_not_pass_the_setting_on(self):
         pooler = Pooler(self.postgres, default_pool_size="1")
         self.addCleanup(pooler.close)
-        self.shop.write("settings.py", STAGES)
         through = {"SHOP_PORT": str(pooler.port), "SYZYGY_TARGET": ""}
         with psycopg.connect(pooler.of(f"/{self.shop.database}"), autocommit=True) as application:
-            application.execute("SET ROLE migrator")  # stays in the only server session
             for atomic in (True, False):
                 self.assert_stops(COPY, atomic, **through)
             self.shop.step(

@@ -119,8 +119,7 @@ class InlineCommands(unittest.TestCase):
 
     def run_in_new_project(self, program, *arguments):
         """The exit code and the output. A daemon that starts serving has no exit code."""
-        with self.server.connect("postgres") as connection:
-            connection.execute("DROP DATABASE IF EXISTS shop WITH (FORCE)")
+        self.server.drop_database("shop")
         self.server.create_database("shop")
         url = self.server.url.removesuffix("postgres") + "shop"
         with closing(ScratchDirectory("docs")) as scratch, closing(Daemon(store="memory:")) as daemon:
@@ -129,7 +128,7 @@ class InlineCommands(unittest.TestCase):
                 **{name: value for name, value in os.environ.items() if not re.match(r"SYZYGY_|PG|GIT_|\w+_PROXY", name.upper())},
                 **GIT_SETTINGS,
                 "DATABASE_URL": url,
-                "SYZYGY_SCRATCH": self.server.url,
+                "SYZYGY_SCRATCH": self.server.scratch_url,
                 "SYZYGY_DAEMON": daemon.grpc,
                 "SYZYGY_REGION": "eu",
                 "SYZYGY_RELEASE": "v1",

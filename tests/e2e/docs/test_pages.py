@@ -7,6 +7,7 @@ import unittest
 from ..capture.projects import Alembic
 from ..support.manual import ROOT, Block, ExampleTest, as_command, code_blocks, page, sections
 from ..support.pooler import Pooler
+from ..support.postgres import OWNER, superuser_url
 from ..support.processes import wait_until
 from ..support.redis import Redis
 from ..support.replication import Image, Server
@@ -93,7 +94,7 @@ class Pages(ExampleTest):
             return result.fetchall() if result.description else None
 
     def locally(self, blocks, before="", **variables):
-        self.follow([sh(PROJECT, before), *blocks], DATABASE_URL=self.url, SYZYGY_SCRATCH=self.server.url, **variables)
+        self.follow([sh(PROJECT, before), *blocks], DATABASE_URL=self.url, SYZYGY_SCRATCH=self.server.scratch_url, **variables)
 
     def in_a_region(self, blocks, before=""):
         self.follow([sh(PROJECT, REGIONS, before), *blocks, sh(STOP_DAEMON)], DATABASE_URL=self.url)
@@ -214,7 +215,7 @@ echo 'ALTER TABLE users ADD COLUMN handle text; UPDATE users SET handle = lower(
         project.write(1, "accounts")
         variables = project.environment()
         start = sh(f"PATH=$PATH:{variables.pop('PATH')}\ncd {here} && syzygy init\n")
-        self.follow([start, *examples("docs/capture.md", "")], SYZYGY_SCRATCH=self.server.url, **variables)
+        self.follow([start, *examples("docs/capture.md", "")], SYZYGY_SCRATCH=self.server.scratch_url, **variables)
 
     def test_a_lock_wait(self):
         report = """\
@@ -232,9 +233,9 @@ until [ -e ../locked ]; do sleep 0.1; done
     def test_logical_replication(self):
         # On one server, CREATE SUBSCRIPTION would wait for itself if it created the slot.
         subscribe = """\
-psql "$DATABASE_URL" -c 'CREATE PUBLICATION shop FOR TABLE users' -c "SELECT pg_create_logical_replication_slot('shop', 'pgoutput')"
-psql "$SUBSCRIBER_URL" -f migrations/0001_shop.sql \\
-  -c "CREATE SUBSCRIPTION shop CONNECTION '$DATABASE_URL' PUBLICATION shop WITH (create_slot = false)"
+psql "$ADMIN_URL" -c 'CREATE PUBLICATION shop FOR TABLE users' -c "SELECT pg_create_logical_replication_slot('shop', 'pgoutput')"
+psql "$SUBSCRIBER_URL" -f migrations/0001_shop.sql
+psql "$SUBSCRIBER_ADMIN_URL" -c "CREATE SUBSCRIPTION shop CONNECTION '$ADMIN_URL' PUBLICATION shop WITH (create_slot = false)"
 echo 'ALTER TABLE users RENAME COLUMN name TO full_name;' > migrations/0002_full_name.sql
 syzygy split migrations/0002_full_name.sql --bridge-renames --allow-published
 export SYZYGY_LOCAL=true
@@ -244,11 +245,13 @@ psql "$DATABASE_URL" -c "INSERT INTO users (id, full_name) VALUES (13, 'new')"
 until psql "$SUBSCRIBER_URL" -c 'TABLE users' | grep -q new; do sleep 0.1; done
 """
         release, finish = examples("docs/applying.md", "Logical replication")
-        self.locally([release, sh(catch_up), finish], subscribe, SUBSCRIBER_URL=self.create("subscriber"))
+        subscriber = self.create("subscriber")
+        urls = {"SUBSCRIBER_URL": subscriber, "ADMIN_URL": superuser_url(self.url), "SUBSCRIBER_ADMIN_URL": superuser_url(subscriber)}
+        self.locally([release, sh(catch_up), finish], subscribe, **urls)
         self.query(self.database, "UPDATE users SET full_name = 'changed' WHERE id = 1")
         rows = "SELECT to_jsonb(users) FROM users ORDER BY id"
         wait_until("the subscriber has the same rows", lambda: self.query("subscriber", rows) == self.query(self.database, rows))
-        self.query("subscriber", "DROP SUBSCRIPTION shop")
+        self.server.administer("DROP SUBSCRIPTION shop", "subscriber")
 
     def test_a_backfill(self):
         self.locally(examples("docs/backfills.md", ""), """psql "$DATABASE_URL" -c "UPDATE users SET email = 'ADA@example.com'"\n""")
@@ -294,9 +297,10 @@ syzygy init
 
     def test_the_workload(self):
         traffic = """\
-psql "$DATABASE_URL" -c 'CREATE EXTENSION pg_stat_statements' -c 'SELECT pg_stat_statements_reset()' -c 'SELECT name FROM users WHERE id = 7'
+psql "$ADMIN_URL" -c 'CREATE EXTENSION pg_stat_statements' -c "GRANT pg_read_all_stats TO $OWNER" -c 'SELECT pg_stat_statements_reset()'
+psql "$DATABASE_URL" -c 'SELECT name FROM users WHERE id = 7'
 """
-        self.locally(examples("docs/verify.md", "Export the workload"), traffic)
+        self.locally(examples("docs/verify.md", "Export the workload"), traffic, ADMIN_URL=superuser_url(self.url), OWNER=OWNER)
 
 
 class WithoutPostgres(ExampleTest):

@@ -29,8 +29,7 @@ def deploy(branch: Branch, verdict: Verdict, postgres: Postgres, counts: Counter
         with postgres.connect(_DATABASE) as connection:
             _Deployment(branch, verdict, postgres, counts).run(connection)
     finally:
-        with postgres.connect("postgres") as connection:
-            connection.execute(f"DROP DATABASE {_DATABASE} WITH (FORCE)")
+        postgres.drop_database(_DATABASE)
 
 
 class _Deployment:

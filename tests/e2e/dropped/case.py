@@ -1,5 +1,7 @@
 """A project with keep_dropped, whose database belongs to a role without special privileges."""
 
+from ..support import autovacuum
+from ..support.postgres import superuser_url
 from ..support.project import ProjectTest
 
 USERS = """CREATE TABLE users (id serial PRIMARY KEY, name text NOT NULL, fax varchar(20) DEFAULT 'none');
@@ -18,7 +20,7 @@ class DroppedTest(ProjectTest):
         super().setUp()
         self.app = self.project(postgres=True)
         self.configure('keep_dropped = "7d"')
-        self.superuser = self.app.env["DATABASE_URL"]
+        self.superuser = superuser_url(self.app.site.database)
         self.database = self.superuser.rsplit("/", 1)[1]
         self.owner = self.role("owner")
         self.admin(f"ALTER DATABASE {self.database} OWNER TO {self.owner}")
@@ -29,16 +31,14 @@ class DroppedTest(ProjectTest):
         (self.app.root / "syzygy.toml").write_text("\n".join(['dir = "migrations"', *lines, ""]))
 
     def admin(self, statement):
-        with self.postgres.connect(self.database) as connection:
-            cursor = connection.execute(statement.encode())
-            return cursor.fetchall() if cursor.description else []
+        return self.postgres.administer(statement, self.database)
 
     def role(self, name):
         self.admin(f"CREATE ROLE {name}_{self.database} LOGIN")
         return f"{name}_{self.database}"
 
     def url_of(self, role):
-        return self.superuser.replace("postgres@", role + "@")
+        return self.postgres.url_of(self.database, role)
 
     def write(self, text):
         """Writes the next migration, or replaces the one that has not been applied."""
@@ -78,3 +78,20 @@ class DroppedTest(ProjectTest):
     def columns(self, table="users"):
         query = f"SELECT attname FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
         return [name for (name,) in self.sql(query)]
+
+
+class VacuumedTest(DroppedTest):
+    """Runs beside an eager autovacuum, which takes locks and removes old row versions."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        autovacuum.hasten(cls.postgres)
+
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.postgres.drop_database, self.database)
+
+    def await_autovacuum(self):
+        with self.postgres.connect(self.database, self.owner) as connection:
+            self.assertTrue(autovacuum.vacuumed(connection), "autovacuum has visited no table")

@@ -242,7 +242,7 @@ class WhoMayRead(DroppedTest):
 class BesideTheApplication(DroppedTest):
     def test_a_wait_of_the_copy_names_the_session(self):
         self.migrate(USERS)
-        with self.postgres.connect(self.database) as holder, holder.transaction():
+        with self.postgres.connect(self.database, self.owner) as holder, holder.transaction():
             holder.execute("LOCK users")
             limits = ("--lock-timeout", "50ms", "--lock-patience", "1s")
             self.migrate(DROP_FAX, *limits, code=FAILED, said=[f"users, held by session {holder.info.backend_pid}"])
@@ -259,7 +259,7 @@ class BesideTheApplication(DroppedTest):
             "CREATE EVENT TRIGGER linger ON ddl_command_end WHEN TAG IN ('CREATE TABLE AS') EXECUTE FUNCTION linger()"
         )
         gate = ["presence", "gate", "--target", self.app.site.target, "--reason", "a test"]
-        with self.postgres.connect(self.database) as holder:
+        with self.postgres.connect(self.database, self.owner) as holder:
             holder.execute("SELECT pg_advisory_lock(7)")
             run = self.app.site.start("migrate", *coordination, "--timeout", "2s", name="drop")
             wait_until("the copy is being taken", lambda: self.admin("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"))

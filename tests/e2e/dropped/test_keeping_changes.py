@@ -5,6 +5,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
+from ..support.postgres import SUPERUSER
 from ..support.processes import wait_until
 from ..support.replication import Image, Server, Standby
 from .case import FAILED, FAXES, OUTSIDE, POST, USERS, DroppedTest
@@ -64,7 +65,7 @@ class Transactions(ChangesTest):
         self.assertEqual((self.cells(2), self.cells(3)), ([], [("111", None), ("333", None)]))
         (log,) = self.logs()
         self.assertEqual(self.sql(f"SELECT has_table_privilege('public', '{log}', 'select')"), [(False,)])
-        with self.postgres.connect(self.database) as connection:
+        with self.postgres.connect(self.database, SUPERUSER) as connection:
             connection.execute(f"SET ROLE {reader}")
             self.assertEqual(connection.execute(f"SELECT * FROM {log}").fetchall(), [])
         self.assert_closed()
@@ -160,17 +161,17 @@ class Gaps(ChangesTest):
 
     def test_try_names_each_gap_and_require_rolls_back(self):
         self.migrate(USERS)
-        self.admin(f"ALTER DATABASE {self.database} OWNER TO postgres")
+        self.admin(f"ALTER DATABASE {self.database} OWNER TO {SUPERUSER}")
         self.assert_gap(WIPE, "this role may not create tables", is_recorded=False)
         self.admin(f"ALTER DATABASE {self.database} OWNER TO {self.owner}")
         self.assert_gap(OUTSIDE + WIPE, "the step runs outside a transaction")
         self.assert_gap(WIPE + "RESET ALL;", "the migration reset the settings")
         self.assert_gap(f"DO $$ BEGIN ALTER TABLE users DISABLE TRIGGER USER; {WIPE} END $$;", "rows changed while the keeping trigger")
         self.assert_gap(WIPE, "the copy reached its size limit", "--keep-dropped-limit", "10")
-        with self.postgres.connect(self.database) as writer, writer.transaction():
+        with self.postgres.connect(self.database, SUPERUSER) as writer, writer.transaction():
             writer.execute("LOCK users IN ROW EXCLUSIVE MODE")
             self.assert_gap(WIPE, "the table stayed locked", "--lock-patience", "200ms")
-        self.admin(f"ALTER TABLE users OWNER TO postgres; GRANT ALL ON users TO {self.owner}")
+        self.admin(f"ALTER TABLE users OWNER TO {SUPERUSER}; GRANT ALL ON users TO {self.owner}")
         self.assert_gap(WIPE, "this role does not own the table")
 
 
@@ -182,7 +183,7 @@ class Backfills(ChangesTest):
         ((changed,),) = self.sql("SELECT count(*) FROM orders WHERE cents < 0")
         self.assertEqual((self.cells(2), self.triggers()), (CENTS[:changed], ["A"]))
         (log,) = self.logs()
-        with self.postgres.connect(self.database) as connection:
+        with self.postgres.connect(self.database, SUPERUSER) as connection:
             connection.execute(f"SET SESSION AUTHORIZATION {application}; UPDATE orders SET cents = 6 WHERE id = 600")
             connection.execute(f"SET syzygy.keep = {log.split('.')[1]}; UPDATE orders SET cents = 7 WHERE id = 600")
         self.migrate("-- syzygy:backfill\n" + NEGATE, *BATCHES, said=["kept 600 changed rows of orders"])
@@ -202,7 +203,7 @@ class Backfills(ChangesTest):
     def test_a_backfill_continues_after_its_log_and_trigger_are_removed(self):
         self.migrate(ORDERS + "CREATE TABLE brake AS SELECT 1 AS id;")
         pause = "SELECT EXISTS (SELECT FROM brake, orders WHERE cents < 0)"
-        with self.postgres.connect(self.database) as writer, ThreadPoolExecutor() as pool:
+        with self.postgres.connect(self.database, SUPERUSER) as writer, ThreadPoolExecutor() as pool:
             with writer.transaction():
                 writer.execute("SELECT FROM orders WHERE id = 300 FOR UPDATE")
                 run = pool.submit(self.migrate, "-- syzygy:backfill\n" + NEGATE, *BATCHES, "--pause-when", pause)

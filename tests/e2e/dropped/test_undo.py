@@ -8,7 +8,7 @@ import subprocess
 import psycopg
 
 from ..support.processes import BOUND
-from .case import FAXES, POST, REFUSED, USERS, DroppedTest
+from .case import FAXES, POST, REFUSED, USERS, VacuumedTest
 
 WIPE = "UPDATE users SET fax = 'x', name = 'x' WHERE id > 0;"
 TEAMS = """CREATE TABLE teams (tenant int, slug text, PRIMARY KEY (tenant, slug)); INSERT INTO teams VALUES (1, 'a'), (1, 'b'), (2, 'b');
@@ -23,7 +23,7 @@ OWN_OBJECTS = """SELECT relname FROM pg_class WHERE relnamespace = 'syzygy_dropp
 UNION ALL SELECT proname FROM pg_proc WHERE pronamespace = 'syzygy_dropped'::regnamespace"""
 
 
-class Undo(DroppedTest):
+class Undo(VacuumedTest):
     def release(self, setup, mistake, *flags):
         self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
         self.migrate(setup)

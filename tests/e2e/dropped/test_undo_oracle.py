@@ -14,7 +14,7 @@ from random import Random
 
 import psycopg
 
-from .case import DroppedTest
+from .case import VacuumedTest
 from .change_routes import ROUTES, USERS
 
 SAMPLE = "^(backfill|cycle of two tables|shifted keys|no key)$"
@@ -59,11 +59,12 @@ def writers(url, seed):
             writer.result()
 
 
-class UndoOracle(DroppedTest):
+class UndoOracle(VacuumedTest):
     def migrate_among_kills(self, text, random):
         in_step = IN_BACKFILL if "syzygy:backfill" in text else ("target_step_before_commit", random.choice(AFTER_COMMIT))
         for point in (*ARMING, *in_step):
             self.migrate(text, code=-signal.SIGKILL, SYZYGY_KILL_AT=point)
+        self.await_autovacuum()
         self.run_cli("migrate", "--local", SYZYGY_KILL_AT="target_changes_after_commit")  # while it cleans up, if anything is left
         self.migrate(text)
 
@@ -87,11 +88,13 @@ class UndoOracle(DroppedTest):
         with writers(self.url_of(application), f"{SEED} {name}") as acknowledged:
             self.migrate_among_kills(text, Random(f"{SEED} {name}"))
             if restores:
+                self.await_autovacuum()
                 self.restore_among_kills()
         self.assertTrue(acknowledged)
         self.assertEqual(self.sql(LEFTOVERS), [])
 
         self.postgres.create_database(f"{self.database}_expected")
+        self.addCleanup(self.postgres.drop_database, f"{self.database}_expected")
         expected = f"{self.superuser}_expected"
         with psycopg.connect(expected, autocommit=True) as db:
             db.execute(USERS + route.setup)

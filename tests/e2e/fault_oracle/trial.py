@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 import psycopg
 
+from ..support.postgres import administer
 from ..support.processes import BOUND, SLOWNESS, Process, wait_until
 from ..support.relay import Chunk
 from . import accounts
@@ -95,8 +96,7 @@ class _Trial:
     def run(self) -> None:
         case, deployment = self._case, self._deployment
         if case.moment is Moment.STATEMENT:
-            with deployment.connect() as connection:
-                connection.execute(deployment.plan.pause)
+            administer(deployment.site.database, deployment.plan.pause)
         if deployment.standby:
             deployment.standby.catch_up()
             if case.loss is Loss.CLAIM_AND_STEPS:

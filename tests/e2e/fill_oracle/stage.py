@@ -1,7 +1,8 @@
 """Runs one stage beside writers, each of which keeps its transaction open until the applier waits for it.
 
 The query of --pause-when waits for an advisory lock, which stops each backfill after it has measured the table and before its first batch.
-Rows then move beyond the last page that it knows. When it first waits for a writer, more rows move to pages that it has passed.
+Rows then move beyond the last page that it knows, and autovacuum visits the table. When the backfill first waits for a writer, more rows
+move to pages that it has passed.
 """
 
 import os
@@ -12,6 +13,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+from ..support import autovacuum
 from ..support.processes import BOUND, Process
 from .application import Application, Code, Connection
 from .kinds import Row
@@ -81,6 +83,8 @@ class Stage:
                 self._hold(self._application.update(self._code, row))
             self._move_and_hold(_MOVES)
             self._moves_back = True
+            vacuumed = autovacuum.vacuumed(self._control)
+            assert any(table.startswith("items") for table in vacuumed), f"autovacuum has visited only {vacuumed}"
         self._control.execute("SELECT pg_advisory_unlock(1); SELECT pg_advisory_lock(1)")
 
     def _on_wait(self, awaited: set[int]) -> None:

@@ -1,4 +1,4 @@
-"""Ships one kind of fill on one table."""
+"""Ships one kind of fill on one table, as its owner and beside an eager autovacuum."""
 
 from collections.abc import Iterable, Iterator
 from contextlib import closing
@@ -8,6 +8,7 @@ from random import Random
 
 import psycopg
 
+from ..support import autovacuum
 from ..support.postgres import Postgres
 from ..support.processes import BOUND, ScratchDirectory
 from ..support.repository import Repository
@@ -42,9 +43,8 @@ class Result:
 
 
 def run_cases(cases: Iterable[Case]) -> Iterator[Result]:
-    with closing(Postgres()) as postgres, postgres.connect("postgres") as admin:
-        admin.execute("ALTER SYSTEM SET autovacuum = off")  # the writers decide which pages have room
-        admin.execute("SELECT pg_reload_conf()")
+    with closing(Postgres()) as postgres:
+        autovacuum.hasten(postgres)
         for case in cases:
             result = Result(case, Conflicts())
             postgres.create_database(_DATABASE)
@@ -53,7 +53,7 @@ def run_cases(cases: Iterable[Case]) -> Iterator[Result]:
                     _Trial(postgres, case, Path(scratch.path), result.conflicts).run()
             except (AssertionError, psycopg.Error) as error:
                 result.fault = f"{type(error).__name__}: {error}\nreplay: {case.replay}"
-            admin.execute(f"DROP DATABASE {_DATABASE} WITH (FORCE)")
+            postgres.drop_database(_DATABASE)
             yield result
 
 
@@ -61,7 +61,7 @@ class _Trial:
     def __init__(self, postgres: Postgres, case: Case, root: Path, conflicts: Conflicts) -> None:
         self._postgres, self._case, self._conflicts = postgres, case, conflicts
         self._kind = KINDS[case.kind]
-        self._url = postgres.url.removesuffix("postgres") + _DATABASE
+        self._url = postgres.url_of(_DATABASE)
         self._repository = Repository(root)
 
     def run(self) -> None:

@@ -6,6 +6,7 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
+from ..support.postgres import administer
 from ..support.site import CliTest, Ended, Site, syzygy
 
 DIESEL_TRIGGER = """
@@ -171,7 +172,9 @@ class Formats(CliTest):
     def test_a_role_that_may_not_create_the_table_gets_a_warning(self) -> None:
         journal = json.dumps({"entries": [{"idx": 0, "when": 1, "tag": "0000_a"}]})
         site = self.project({"0000_a.sql": "CREATE TABLE a ();", "meta/_journal.json": journal})
-        self.sql(site, "CREATE ROLE modest LOGIN; CREATE SCHEMA syzygy AUTHORIZATION modest; GRANT CREATE ON SCHEMA public TO modest")
+        administer(
+            site.database, "CREATE ROLE modest LOGIN; CREATE SCHEMA syzygy AUTHORIZATION modest; GRANT CREATE ON SCHEMA public TO modest"
+        )
         site.database = site.database.replace("postgres@", "modest@")
         self.assertIn("could not create Drizzle's table", self.migrated(site))
         self.assertEqual(self.tables(site), ["a"])

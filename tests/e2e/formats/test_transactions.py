@@ -23,7 +23,7 @@ class ToolTransactionsTest(ProjectTest):
         self.ends(0, project.run(*LOCAL), "2 applied")
         self.assertEqual(project.sql("SELECT n, note = '7s' FROM log ORDER BY n"), [(1, True), (2, False), (3, False)])
         self.assertEqual(project.sql("SELECT indisvalid FROM pg_index WHERE indexrelid = 'by_n'::regclass"), [(True,)])
-        self.ends(0, project.run("drift", "--scratch", self.postgres.url))
+        self.ends(0, project.run("drift", "--scratch", self.postgres.scratch_url))
 
     def test_a_retry_restarts_only_the_failed_transaction(self):
         first = f"{logs(1)}SELECT nextval('ids');\nCREATE TEMP TABLE work (n int);\nINSERT INTO work VALUES (1);\n"

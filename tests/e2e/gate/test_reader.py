@@ -21,7 +21,7 @@ class Reader(CliTest):
         for number, command in enumerate(commands):
             with self.subTest(command[0]):
                 role = f"app_{number}"
-                database.execute(f"CREATE ROLE {role} LOGIN")
+                self.postgres.administer(f"CREATE ROLE {role} LOGIN")
                 env["SYZYGY_DATABASE"] = site.database.replace("postgres@", f"{role}@")
                 grant = f"GRANT USAGE ON SCHEMA syzygy TO {role}; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO {role};"
                 refused = syzygy(*command, env=env)

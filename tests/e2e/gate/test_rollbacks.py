@@ -125,7 +125,8 @@ class AfterALostApplier(RollbackTest):
         self.exits(0, self.app.vote("us", "v2", quorum=2))
         self.start_slow_run("--lease", LEASE, quorum=2).stop(signal.SIGKILL)
         self.sql(
-            "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
+            "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity "
+            "WHERE datname = current_database() AND usename = current_user AND pid <> pg_backend_pid()"
         )
         self.finish_slow_step()
 

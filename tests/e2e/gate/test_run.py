@@ -116,8 +116,7 @@ class Admission(ShopTest):
 
     def test_it_needs_no_privileges(self):
         role = f"reader_{self.shop.site.target.replace('-', '_')}"
-        with self.postgres.connect("postgres") as server:
-            server.execute(f"CREATE ROLE {role} LOGIN")
+        self.postgres.administer(f"CREATE ROLE {role} LOGIN")
         url = self.shop.site.database.replace("postgres@", f"{role}@")
         self.ends(0, self.shop.run("eu", "v1", "run", *STARTED, DATABASE_URL=url), "application ran")
         self.ends(81, self.shop.run("eu", "v2", "run", "--timeout", "1ms", *STARTED, DATABASE_URL=url), "0002")

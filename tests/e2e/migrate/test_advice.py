@@ -7,6 +7,7 @@ import subprocess
 import unittest
 from typing import List
 
+from ..support.postgres import SUPERUSER, superuser_url
 from ..support.processes import BOUND, free_port, wait_until
 from ..support.site import CliTest, Ended, Site, syzygy
 
@@ -22,7 +23,7 @@ def advised(run: Ended) -> List[str]:
 class Advice(CliTest):
     def as_role(self, site: Site, role: str, rights: str = "") -> None:
         """From now on the site's database is used by a new role."""
-        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+        with self.postgres.connect(site.database.rsplit("/", 1)[1], SUPERUSER) as connection:
             connection.execute(f"CREATE ROLE {role} LOGIN")
             if rights:
                 connection.execute(rights)
@@ -42,7 +43,7 @@ class Advice(CliTest):
             elif command.startswith("chmod "):
                 self.assertEqual(os.system(command), 0)
             else:
-                with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+                with self.postgres.connect(site.database.rsplit("/", 1)[1], SUPERUSER) as connection:
                     connection.execute(command)
 
     def until_it_works(self, site: Site, times: int) -> None:
@@ -117,12 +118,12 @@ class Advice(CliTest):
     def test_a_guard_that_is_missing(self) -> None:
         site = self.site(True)
         wrapped = ["exec", *site.common("eu-west", 1), "--plan-hash", "b1", "--database", site.database, "--mode", "require", "--", "true"]
-        self.typed_well(syzygy(*wrapped).err.replace("--database URL", f"--database {site.database}"))  # a superuser's own
+        self.typed_well(syzygy(*wrapped).err.replace("--database URL", f"--database {superuser_url(site.database)}"))
         self.assertEqual(syzygy(*wrapped).code, 0)
         site = self.site(True)
         self.as_role(site, "advised_guard", f"GRANT CREATE ON DATABASE {site.database.rsplit('/', 1)[1]} TO advised_guard")
         script = self.typed_well(syzygy("guard", "install", "--database", site.database).err).out
-        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+        with self.postgres.connect(site.database.rsplit("/", 1)[1], SUPERUSER) as connection:
             connection.execute(script)
 
     def test_a_migration_that_another_stage_has_to_precede(self) -> None:

@@ -9,6 +9,7 @@ import unittest
 from typing import Any, List, Optional
 
 from ..support.daemon import Daemon
+from ..support.postgres import administer
 from ..support.processes import BOUND, SLOWNESS, Process, ScratchDirectory, wait_until
 from ..support.site import PARTIES, SLOW_ON_SQLITE, CliTest, Site, nobody, syzygy
 
@@ -149,10 +150,10 @@ class Together(CliTest):
         self.assertEqual(site.alone().code, 0)
         site.write(m0002_more="CREATE TABLE more (id int);")
         role = f"reads_{site.target.replace('-', '_')}"
-        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
-            connection.execute(
-                f"CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA syzygy TO {role}; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO {role}"
-            )
+        administer(
+            site.database,
+            f"CREATE ROLE {role} LOGIN; GRANT USAGE ON SCHEMA syzygy TO {role}; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO {role}",
+        )
         site.database = site.database.replace("postgres@", f"{role}@")
         run = site.alone()
         self.assertEqual(run.code, 80, run.err)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from ..support.certificates import self_signed
 from ..support.daemon import Daemon
-from ..support.postgres import Postgres
+from ..support.postgres import OWNER, SUPERUSER, Postgres
 from ..support.site import Ended, Site, syzygy
 
 DATABASE_ERROR, USAGE = 66, 2
@@ -21,9 +21,8 @@ class DatabaseSecretsTest(unittest.TestCase):
         self.postgres = self.enterContext(closing(Postgres()))
         self.site = self.enterContext(closing(Site(self.enterContext(closing(Daemon())), self.postgres)))
         self.database = self.site.database.rsplit("/", 1)[1]
-        with self.postgres.connect(self.database) as connection:
-            connection.execute(f"CREATE ROLE shop LOGIN PASSWORD 'spring'; ALTER DATABASE {self.database} OWNER TO shop")
-        rules = "host all postgres 127.0.0.1/32 trust\nhost all shop 127.0.0.1/32 scram-sha-256\n"
+        self.postgres.administer(f"CREATE ROLE shop LOGIN PASSWORD 'spring'; ALTER DATABASE {self.database} OWNER TO shop")
+        rules = f"host all {OWNER},{SUPERUSER} 127.0.0.1/32 trust\nhost all shop 127.0.0.1/32 scram-sha-256\n"
         Path(self.postgres.data, "pg_hba.conf").write_text(rules)
         self.postgres.restart(signal.SIGINT)
         self.url = f"postgresql://shop@127.0.0.1:{self.postgres.port}/{self.database}"
@@ -37,8 +36,8 @@ class DatabaseSecretsTest(unittest.TestCase):
 
     def test_the_password_command_runs_again_after_the_password_has_changed(self) -> None:
         """The migration changes the password and ends its own session, so the applier has to log in again."""
-        with self.postgres.connect(self.database) as connection:
-            connection.execute("CREATE SEQUENCE attempts; GRANT ALL ON attempts TO shop")
+        with self.postgres.connect(self.database, SUPERUSER) as connection:
+            connection.execute("CREATE SEQUENCE attempts; GRANT ALL ON attempts TO PUBLIC")
         self.site.write(
             m0002_rotate="ALTER ROLE shop PASSWORD 'summer';\n",
             m0003_disconnect="SELECT pg_terminate_backend(pg_backend_pid()) WHERE nextval('attempts') = 1;\n",

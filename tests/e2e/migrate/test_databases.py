@@ -34,13 +34,15 @@ class Databases(CliTest):
             shutil.copyfile(site.path("backup.db"), site.path("target.db"))
         else:
             name = self.name(site)
-            self.admin(f"DROP DATABASE {name} WITH (FORCE)", f"CREATE DATABASE {name} TEMPLATE {name}_backup")
+            self.postgres.drop_database(name)
+            self.admin(f"CREATE DATABASE {name} TEMPLATE {name}_backup")
 
     def make_anew(self, site: Site) -> None:
         if site.database.startswith("sqlite"):
             os.remove(site.path("target.db"))
         else:
-            self.admin(f"DROP DATABASE {self.name(site)} WITH (FORCE)", f"CREATE DATABASE {self.name(site)}")
+            self.postgres.drop_database(self.name(site))
+            self.admin(f"CREATE DATABASE {self.name(site)}")
 
     def type_what_it_says(self, run: Ended) -> None:
         """The command that the message ends with, as a shell reads it."""
@@ -122,7 +124,8 @@ class Databases(CliTest):
         staging = self.site(True, m0001_shelves=SHELVES, m0002_boxes=BOXES)
         for _ in range(2):  # two nights
             name = self.name(staging)
-            self.admin(f"DROP DATABASE {name} WITH (FORCE)", f"CREATE DATABASE {name} TEMPLATE {self.name(production)}")
+            self.postgres.drop_database(name)
+            self.admin(f"CREATE DATABASE {name} TEMPLATE {self.name(production)}")
             run = staging.alone()
             self.assertEqual(run.code, 0, run.err)
             self.holds(staging, "boxes")

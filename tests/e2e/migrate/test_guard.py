@@ -7,6 +7,7 @@ import unittest
 from typing import Dict
 
 from ..support.pooler import Pooler
+from ..support.postgres import superuser_url
 from ..support.processes import wait_until
 from ..support.site import CliTest, Ended, Site, syzygy
 
@@ -20,15 +21,22 @@ def psql(database: str, sql: str) -> Ended:
 
 class Guard(CliTest):
     def guard(self, site: Site, *arguments: str) -> str:
-        run = syzygy("guard", *arguments, "--database", site.database)
+        run = syzygy("guard", *arguments, "--database", superuser_url(site.database))
         self.assertEqual(run.code, 0, run.err)
         return run.out
+
+    def migrated_site(self) -> Site:
+        """Syzygy's tables belong to the database's owner."""
+        site = self.site(True, m0001_nothing="SELECT 1;")
+        self.assertEqual(site.alone().code, 0)
+        return site
 
     def exec(self, site: Site, mode: str, *command: str, plan: str = "b1") -> Ended:
         return syzygy("exec", *site.common("eu-west", 1), "--database", site.database, "--plan-hash", plan, "--mode", mode, "--", *command)
 
     def test_a_tool_that_outlived_its_run_is_refused(self) -> None:
-        site = self.site(True, m0001_users=USERS)
+        site = self.migrated_site()
+        site.write(m0002_users=USERS)
         self.assertIn("mode reject", self.guard(site, "install", "--actor", "ada", "--reason", "wrapped tools"))
         started, go, said = (site.path(name) for name in ("started", "go", "said"))
         with open(go, "w", encoding="utf-8") as file:
@@ -47,9 +55,9 @@ class Guard(CliTest):
         self.assertEqual(self.tables(site), ["early", "users"])
 
     def test_ddl_without_a_token(self) -> None:
-        site = self.site(True, m0001_users=USERS)
-        with self.postgres.connect("postgres") as connection:
-            connection.execute("CREATE ROLE dba SUPERUSER LOGIN")
+        site = self.migrated_site()
+        site.write(m0002_users=USERS)
+        self.postgres.administer("CREATE ROLE dba SUPERUSER LOGIN")
         self.assertIn("except for dba", self.guard(site, "install", "--mode", "require", "--allow-role", "dba"))
         by_hand = psql(site.database, "CREATE TABLE by_hand (id int)")
         self.assertNotEqual(by_hand.code, 0)
@@ -62,17 +70,17 @@ class Guard(CliTest):
         self.assertEqual(self.tables(site), ["by_a_dba", "by_a_tool", "users", "with_a_reason"])
 
     def test_it_is_shown_removed_and_written_down(self) -> None:
-        site = self.site(True)
+        site = self.migrated_site()
         self.assertIn("no DDL guard", self.guard(site))
         self.guard(site, "install", "--actor", "ada", "--reason", "wrapped tools")
         self.assertEqual(json.loads(self.guard(site, "--output", "json")), {"mode": "reject", "enabled": True, "allow_roles": []})
-        self.assertEqual(psql(site.database, "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
+        self.assertEqual(psql(superuser_url(site.database), "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
         self.assertIn("DISABLED", self.guard(site))
         self.assertIn("removed", self.guard(site, "remove", "--actor", "eve", "--reason", "enough"))
         self.assertIn("no DDL guard to remove", self.guard(site, "remove"))
         acts = json.loads(syzygy("history", "--database", site.database, "--output", "json").out)["audit"]
         self.assertEqual(
-            [(act["what"], act["who"], act["reason"]) for act in acts], [("guard", "ada", "wrapped tools"), ("guard", "eve", "enough")]
+            [(act["what"], act["who"], act["reason"]) for act in acts[1:]], [("guard", "ada", "wrapped tools"), ("guard", "eve", "enough")]
         )
 
     def test_exec_does_not_start_without_the_guard_that_it_asks_for(self) -> None:
@@ -89,7 +97,7 @@ class Guard(CliTest):
         refused("reject", "no DDL guard", "syzygy guard install --mode reject")
         self.guard(site, "install")
         refused("require", "without a token", "syzygy guard install --mode require")
-        self.assertEqual(psql(site.database, "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
+        self.assertEqual(psql(superuser_url(site.database), "ALTER EVENT TRIGGER syzygy_guard DISABLE").code, 0)
         refused("reject", "disabled", "syzygy guard install")
         self.guard(site, "install")
         direct, site.database = site.database, self.pooled(site)
@@ -102,17 +110,13 @@ class Guard(CliTest):
 
     def test_who_is_no_superuser_is_told_who_must(self) -> None:
         site = self.site(True, m0001_users=USERS)
-        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
-            connection.execute("CREATE ROLE deployer LOGIN; GRANT CREATE ON SCHEMA public TO deployer")
-            connection.execute(f"GRANT CREATE ON DATABASE {site.database.rsplit('/', 1)[1]} TO deployer")  # type: ignore[call-overload]
-        superuser, site.database = site.database, site.database.replace("postgres@", "deployer@")
         run = syzygy("guard", "install", "--database", site.database)
         self.assertEqual(run.code, 66, run.err)
         self.assertIn("superuser", run.err)
         self.assertIn("syzygy guard install --print", run.err)
-        script = self.guard(site, "install", "--mode", "require", "--print")
-        self.assertEqual(psql(superuser, script).code, 0)
-        self.assertIn("mode require", self.guard(site))
+        script = syzygy("guard", "install", "--mode", "require", "--print", "--database", site.database).out
+        self.assertEqual(psql(superuser_url(site.database), script).code, 0)
+        self.assertIn("mode require", syzygy("guard", "--database", site.database).out)
         self.assertEqual(site.alone().code, 0)
         run = syzygy("guard", "remove", "--database", site.database)
         self.assertEqual(run.code, 66, run.err)

@@ -19,6 +19,7 @@ import psycopg
 from ..django.shop import INITIAL, STEPS, Shop
 from ..support.daemon import Daemon
 from ..support.pooler import Pooler
+from ..support.postgres import OWNER
 from ..support.processes import BOUND, Process, wait_until
 from ..support.relay import Chunk, Relay
 from ..support.replication import Image, Server, Standby
@@ -54,7 +55,7 @@ class ApplierTest(unittest.TestCase):
     def reset(self) -> None:
         self.site = self.enterContext(closing(Site(daemon, self.server)))
         self.database = self.site.database.rsplit("/", 1)[1]
-        self.role = "postgres"
+        self.role = OWNER
 
     def url(self, port: int = 0) -> str:
         return f"postgresql://{self.role}@127.0.0.1:{port or self.server.port}/{self.database}"
@@ -66,6 +67,9 @@ class ApplierTest(unittest.TestCase):
         with self.connect() as connection:
             connection.execute(sql)
 
+    def administer(self, sql: str) -> list[Any]:
+        return self.server.administer(sql, self.database)
+
     def column(self, query: str, server: Server | None = None) -> list[Any]:
         with self.connect(server) as connection:
             return [row[0] for row in connection.execute(query)]
@@ -74,9 +78,9 @@ class ApplierTest(unittest.TestCase):
         where = f"attrelid = to_regclass('{table}') AND attnum > 0 AND NOT attisdropped"
         return self.column(f"SELECT attname FROM pg_attribute WHERE {where} ORDER BY attnum", server)
 
-    def migrate_as_owner(self, role_options: str = "") -> None:
+    def migrate_as_new_owner(self, role_options: str) -> None:
         self.role = f"owner_{self.database}"
-        self.execute(f"CREATE ROLE {self.role} LOGIN {role_options}; ALTER DATABASE {self.database} OWNER TO {self.role}")
+        self.administer(f"CREATE ROLE {self.role} LOGIN {role_options}; ALTER DATABASE {self.database} OWNER TO {self.role}")
 
     def arguments(self, *flags: str, url: str = "") -> list[str]:
         return ["migrate", *self.site.common("eu-west", quorum=1), "--database", url or self.url(), "--dir", self.site.dir, *flags]
@@ -222,7 +226,6 @@ class StepTest(ApplierTest):
                 self.assertIn(self.column("TABLE seen")[0], range(1, 20_001))
 
     def test_an_update_that_row_security_filters_is_named(self) -> None:
-        self.migrate_as_owner()
         self.migrate(
             m0001_seats="CREATE TABLE seats (id int PRIMARY KEY, tenant text, plan text);\nINSERT INTO seats VALUES (1, 'acme');\n"
             "ALTER TABLE seats ENABLE ROW LEVEL SECURITY;\nALTER TABLE seats FORCE ROW LEVEL SECURITY;\n"
@@ -240,7 +243,7 @@ class StepTest(ApplierTest):
 
 class DatabaseTest(ApplierTest):
     def test_a_publication_of_all_tables(self) -> None:
-        self.execute("CREATE PUBLICATION everything FOR ALL TABLES")
+        self.administer("CREATE PUBLICATION everything FOR ALL TABLES")
         self.migrate(m0001_items=ITEMS)
         self.migrate(
             m0002_index="-- syzygy:no-transaction\nCREATE INDEX CONCURRENTLY by_id ON items (id);\n",
@@ -282,7 +285,7 @@ class LockTest(ApplierTest):
 
     def test_a_file_that_sets_search_path_does_not_queue_behind_a_report(self) -> None:
         self.migrate(m0001_items="CREATE SCHEMA shop; CREATE TABLE shop.items (id int);")
-        self.execute(
+        self.administer(
             f"ALTER DATABASE {self.database} SET log_lock_waits = on; ALTER DATABASE {self.database} SET deadlock_timeout = '200ms'"
         )
         logged = os.path.getsize(self.server.log)
@@ -336,7 +339,7 @@ class LockTest(ApplierTest):
         self.assertEqual((self.columns(), self.column("SELECT last_value FROM attempts")), (["id", "note"], [2]))
 
     def test_yield_after_warns_without_a_second_connection(self) -> None:
-        self.migrate_as_owner("CONNECTION LIMIT 1")
+        self.migrate_as_new_owner("CONNECTION LIMIT 1")
         self.assertEqual(len(self.yield_warnings()), 1)
 
     def test_yield_after_does_not_warn_where_it_works(self) -> None:
@@ -354,12 +357,11 @@ class StandbyTest(ApplierTest):
 
     def test_success_waits_for_a_synchronous_standby_without_pg_logical_emit_message(self) -> None:
         standby = self.standby()
-        self.migrate_as_owner()
         for function in self.column("SELECT oid::regprocedure::text FROM pg_proc WHERE proname = 'pg_logical_emit_message'"):
-            self.execute(f"REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC")
-        self.execute("ALTER SYSTEM SET synchronous_standby_names = '*'")
-        self.execute("SELECT pg_reload_conf()")
-        wait_until("the standby is synchronous", lambda: self.column("SELECT sync_state FROM pg_stat_replication") == ["sync"])
+            self.administer(f"REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC")
+        self.administer("ALTER SYSTEM SET synchronous_standby_names = '*'")
+        self.administer("SELECT pg_reload_conf()")
+        wait_until("the standby is synchronous", lambda: self.administer("SELECT sync_state FROM pg_stat_replication") == [("sync",)])
         self.migrate(m0001_items=ITEMS)
 
         def stall_replication_at_the_step(chunk: Chunk) -> None:
@@ -393,11 +395,10 @@ class StandbyTest(ApplierTest):
         self.assertEqual([self.columns(server=standby) for standby in (delayed, prompt)], [["id", "note"]] * 2)
 
     def test_success_waits_for_the_history_where_the_position_of_the_log_is_refused(self) -> None:
-        self.migrate_as_owner()
-        self.execute("CREATE ROLE outsider LOGIN")
+        self.administer("CREATE ROLE outsider LOGIN")
         standby = self.standby()
         replica = ("--replica", self.url(standby.port))
-        self.execute("REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn, pg_last_wal_replay_lsn FROM PUBLIC")
+        self.administer("REVOKE EXECUTE ON FUNCTION pg_current_wal_flush_lsn, pg_last_wal_replay_lsn FROM PUBLIC")
         for files, columns in (({"m0001_items": ITEMS}, ["id"]), ({"m0002_note": ADD_NOTE}, ["id", "note"])):
             standby.link.silence()
             run = self.start_migrate(*replica, **files)
@@ -407,7 +408,7 @@ class StandbyTest(ApplierTest):
             self.assertEqual((run.wait(), self.columns(server=standby)), (0, columns), run.output())
         doctor = ("doctor", "--target", self.site.target, "--daemon", daemon.grpc, "--database", self.url())
         self.assertIn("follows the primary", syzygy(*doctor, *replica).out)
-        self.assertIn("a role that can read", syzygy(*doctor, "--replica", replica[1].replace(self.role, "outsider")).out)
+        self.assertIn("a role that can read", syzygy(*doctor, "--replica", standby.url_of(self.database, "outsider")).out)
 
     def test_doctor_lists_standbys_and_publications(self) -> None:
         self.migrate(m0001_items=ITEMS)
@@ -426,13 +427,13 @@ class BackendCrashTest(ApplierTest):
 
     def crash_a_backend(self) -> None:
         checkpointer = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
-        before = self.column(checkpointer)
+        before = self.administer(checkpointer)
         with self.connect() as connection:
             os.kill(connection.info.backend_pid, signal.SIGKILL)
 
             def recovered() -> bool:
                 with suppress(psycopg.OperationalError):
-                    return self.column(checkpointer) != before
+                    return self.administer(checkpointer) != before
                 return False
 
             wait_until("the server has recovered", recovered)
@@ -490,7 +491,7 @@ class ReleasedClientTest(ApplierTest):
     def test_a_publication_of_tables_that_the_released_client_created(self) -> None:
         shop = self.enterContext(closing(Shop(daemon, self.server, {"0001_initial": INITIAL}, self.database)))
         self.assertEqual(shop.migrate("eu-west", quorum=1, PYTHONPATH=self.released_django_client()).wait(), 0, shop.said())
-        self.execute("CREATE PUBLICATION everything FOR ALL TABLES")
+        self.administer("CREATE PUBLICATION everything FOR ALL TABLES")
         where = ("--target", self.site.target, "--database", self.url(), "--application", "stock", "--dir", self.site.dir)
         self.site.write(m0001_items=ITEMS)
         adopted = syzygy("history", "adopt", "--at", "zero", *where, "--reason", "Django keeps its own history")

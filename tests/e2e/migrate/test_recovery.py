@@ -144,7 +144,8 @@ class Copies(ProjectTest):
         project = self.project(True, m0001_trips=TRIPS)
         migrate = ("migrate", *project.coordination())
         self.ends(0, project.run(*migrate))
-        project.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE EXTENSION pg_buffercache")
+        project.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+        project.administer("CREATE EXTENSION pg_buffercache")
         where = ("--target", project.site.target, "--database", project.site.database)
         for code, command in ((65, migrate), (65, ("list",)), (65, ("wait", *where)), (1, ("doctor", *where))):
             self.ends(code, project.run(*command), "tables in schema public are gone")

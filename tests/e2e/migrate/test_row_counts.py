@@ -203,14 +203,15 @@ class Caveats(CountTest):
 
     def test_a_step_succeeds_where_counting_fails(self):
         database = self.url.rsplit("/", 1)[1]
-        self.app.sql(f"CREATE ROLE {database} LOGIN; GRANT ALL ON DATABASE {database} TO {database}; GRANT ALL ON events TO {database}")
+        self.app.administer(
+            f"CREATE ROLE {database} LOGIN; GRANT ALL ON DATABASE {database} TO {database}; GRANT ALL ON events TO {database}"
+        )
         self.app.env["DATABASE_URL"] = self.url.replace("postgres@", f"{database}@")
         for obstacle in (
             f"ALTER ROLE {database} SET track_counts = off",
             f"ALTER ROLE {database} RESET ALL; REVOKE ALL ON FUNCTION pg_stat_get_xact_tuples_deleted FROM public",
         ):
-            with self.postgres.connect(database) as superuser:
-                superuser.execute(obstacle)
+            self.app.administer(obstacle)
             self.write("UPDATE events SET n = n + 1;", OUTSIDE + "UPDATE events SET n = n + 1;")
             steps = self.migrate(said=["row counts are unknown"])
             self.assertEqual([(step["tables"], step["caveats"]) for step in steps], [([], ["incomplete"])] * 2)

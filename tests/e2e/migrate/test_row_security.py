@@ -9,6 +9,7 @@ from unittest import mock
 
 from ..support.daemon import Daemon
 from ..support.pooler import Pooler
+from ..support.postgres import SUPERUSER
 from ..support.replication import Image, Server
 from ..support.site import Site, syzygy
 
@@ -53,7 +54,8 @@ class RowSecurityTest(unittest.TestCase):
         self.sql(f"CREATE ROLE {self.role} LOGIN; ALTER DATABASE {self.database} OWNER TO {self.role}")
 
     def sql(self, statement):
-        with server.connect(self.database) as connection:
+        """As the superuser, from whom no policy hides a row."""
+        with server.connect(self.database, SUPERUSER) as connection:
             cursor = connection.execute(statement)
             return [row[0] for row in cursor] if cursor.description else None
 

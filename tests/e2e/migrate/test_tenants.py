@@ -5,7 +5,7 @@ import subprocess
 import unittest
 from contextlib import closing
 
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import BOUND
 from ..support.project import Project
 from ..support.replication import Image, Server, Standby
@@ -116,7 +116,7 @@ class Upgraded(Postgres):
             "-P",
             str(self._old.port),
         ]
-        command = [*self._how, self.program("pg_upgrade"), *places, "-U", "postgres", "--no-sync"]
+        command = [*self._how, self.program("pg_upgrade"), *places, "-U", SUPERUSER, "--no-sync"]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL, cwd=work, timeout=BOUND)
 
 

@@ -49,7 +49,7 @@ class RailsTest(CaptureTest):
         return self.ends(0, self.app.syzygy("migrate", "--local", *flags, database=self.url))
 
     def split(self, *flags, code=0):
-        return self.ends(code, self.app.syzygy("split", *flags, SYZYGY_SCRATCH=self.postgres.url))
+        return self.ends(code, self.app.syzygy("split", *flags, SYZYGY_SCRATCH=self.postgres.scratch_url))
 
     def boot(self, code, release=None, before="", **env):
         script = f'{before}\nrequire "./config/environment"\nputs(begin\n{code}\nend.to_json)'
@@ -224,7 +224,7 @@ class Branches(RailsTest):
         for file, text in marked.items():
             file.write_text(text + file.read_text())
         write("fax")
-        self.app.syzygy("split", SYZYGY_SCRATCH=self.postgres.url)
+        self.app.syzygy("split", SYZYGY_SCRATCH=self.postgres.scratch_url)
         for file, text in marked.items():
             self.assertIn("fax", file.read_text())
             self.assertIn(text, file.read_text())

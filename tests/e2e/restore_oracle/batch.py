@@ -21,8 +21,7 @@ def run_cases(seed: int, numbers: Iterable[int], jobs: int, keeps: bool = True) 
         closing(Server(image.data, *settings)) as postgres,
         ThreadPoolExecutor(jobs) as pool,
     ):
-        with postgres.connect("postgres") as connection:
-            connection.execute(ROLES)
+        postgres.administer(ROLES)
         return list(pool.map(lambda number: run_case(daemon, postgres, generate_case(seed, number), keeps), numbers))
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import psycopg
 
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import wait_until
 from .changes import Change
 from .tables import Key, Layout, Table, quoted, random_value
@@ -33,17 +33,13 @@ class Database:
         self._cleanup = ExitStack()
         self._subscriber: psycopg.Connection[Any] | None = None
         self._heartbeats = 0
-        self._administer(f"CREATE ROLE {name} LOGIN")
+        self._server.administer(f"CREATE ROLE {name} LOGIN")
         self._create(name, "template1")
-        self._connection = self._cleanup.enter_context(server.connect(name))
-
-    def _administer(self, statement: str) -> None:
-        with self._server.connect("postgres") as connection:
-            connection.execute(statement)
+        self._connection = self._cleanup.enter_context(server.connect(name, SUPERUSER))
 
     def _create(self, name: str, template: str) -> None:
-        self._administer(f"CREATE DATABASE {name} OWNER {self.name} TEMPLATE {template} STRATEGY FILE_COPY")
-        self._cleanup.callback(self._administer, f"DROP DATABASE {name} WITH (FORCE)")
+        self._server.administer(f"CREATE DATABASE {name} OWNER {self.name} TEMPLATE {template} STRATEGY FILE_COPY")
+        self._cleanup.callback(self._server.administer, f"DROP DATABASE {name} WITH (FORCE)")
 
     def execute(self, script: str) -> None:
         self._connection.execute(script)
@@ -73,11 +69,11 @@ class Database:
         name = f"{self.name}_subscriber"
         self._connection.close()  # a template must be unused
         self._create(name, self.name)
-        self._connection = self._cleanup.enter_context(self._server.connect(self.name))
-        self._subscriber = subscriber = self._cleanup.enter_context(self._server.connect(name))
+        self._connection = self._cleanup.enter_context(self._server.connect(self.name, SUPERUSER))
+        self._subscriber = subscriber = self._cleanup.enter_context(self._server.connect(name, SUPERUSER))
         self.execute("CREATE PUBLICATION everything FOR ALL TABLES")
         self.execute(f"SELECT pg_create_logical_replication_slot('{name}', 'pgoutput')")  # on one server, the subscription cannot
-        source = f"host=127.0.0.1 port={self._server.port} user=postgres dbname={self.name}"
+        source = f"host=127.0.0.1 port={self._server.port} user={SUPERUSER} dbname={self.name}"
         options = "create_slot = false, copy_data = false, disable_on_error = true"
         if subscriber.info.server_version >= 160000:  # it would apply rows as the table's owner, whom forced row security stops
             options += ", run_as_owner = true"

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.e2e.support.postgres import Postgres
+from tests.e2e.support.postgres import OWNER, SUPERUSER, Postgres
 from tests.e2e.support.processes import BOUND, ScratchDirectory
 
 SHOP = (Path(__file__).parent / "shop.sql").read_text()
@@ -34,8 +34,7 @@ class SchemaCase(unittest.TestCase):
     def setUpClass(cls):
         cls.server = cls.start_server()
         cls.addClassCleanup(cls.server.close)
-        with cls.server.connect("postgres") as connection:
-            connection.execute("CREATE ROLE app; CREATE ROLE reader LOGIN; CREATE ROLE deployer LOGIN")
+        cls.server.administer("CREATE ROLE app; CREATE ROLE reader LOGIN; CREATE ROLE deployer LOGIN")
 
     def setUp(self):
         directory = ScratchDirectory("schema")
@@ -44,18 +43,21 @@ class SchemaCase(unittest.TestCase):
         (self.root / "migrations").mkdir()
         self.database = f"project_{next(_numbers)}"
         self.server.create_database(self.database)
-        self.env = {"SYZYGY_DIR": "migrations", "SYZYGY_SCRATCH": self.server.url, "DATABASE_URL": self.url()}
+        self.env = {"SYZYGY_DIR": "migrations", "SYZYGY_SCRATCH": self.server.scratch_url, "DATABASE_URL": self.url()}
 
     def use_sqlite(self):
         self.env = {"SYZYGY_DIR": "migrations", "SYZYGY_DIALECT": "sqlite", "DATABASE_URL": f"sqlite:{self.root}/app.db"}
 
-    def url(self, user="postgres", database=None, server=None):
+    def url(self, user=OWNER, database=None, server=None):
         return f"postgresql://{user}@127.0.0.1:{(server or self.server).port}/{database or self.database}"
 
     def sql(self, statement, database=None):
         with self.server.connect(database or self.database) as connection:
             cursor = connection.execute(statement.encode())
             return cursor.fetchall() if cursor.description else None
+
+    def administer(self, statement):
+        self.server.administer(statement, self.database)
 
     def migrations(self, *texts):
         """Replaces the directory's files with 0001_m.sql, 0002_m.sql and so on."""
@@ -91,12 +93,12 @@ class SchemaCase(unittest.TestCase):
         return differences
 
     def dump(self, database, *flags):
-        command = [self.server.program("pg_dump"), *flags, self.url(database=database)]
+        command = [self.server.program("pg_dump"), *flags, self.url(SUPERUSER, database)]
         return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
     def restore(self, dump, database):
         """Replaces the database."""
-        self.sql(f"DROP DATABASE IF EXISTS {database} WITH (FORCE)", "postgres")
+        self.server.drop_database(database)
         self.server.create_database(database)
-        command = [self.server.program("psql"), "-Xq1", "-v", "ON_ERROR_STOP=1", self.url(database=database)]
+        command = [self.server.program("psql"), "-Xq1", "-v", "ON_ERROR_STOP=1", self.url(SUPERUSER, database)]
         subprocess.run(command, input=dump, check=True, stdout=subprocess.DEVNULL, text=True)

@@ -7,6 +7,7 @@ from contextlib import closing
 import psycopg
 
 from tests.e2e.schema.project import POST, PRE, SchemaCase
+from tests.e2e.support.postgres import SUPERUSER
 from tests.e2e.support.replication import Image, Server, Standby
 
 USERS = PRE + "CREATE TABLE users (id int PRIMARY KEY, name text, fax text);"
@@ -57,12 +58,12 @@ class DriftTest(SchemaCase):
         self.assertEqual(found, ["unexpected index by_hand on table public.users"])
 
     def test_the_owner_schema_and_time_zone_of_the_database(self):
-        self.sql("CREATE SCHEMA shop AUTHORIZATION deployer")
+        self.administer("CREATE SCHEMA shop AUTHORIZATION deployer")
         self.sql(f"GRANT CREATE ON DATABASE {self.database} TO deployer; ALTER DATABASE {self.database} SET TimeZone = 'Asia/Tokyo'")
         self.env["DATABASE_URL"] = self.url("deployer") + "?search_path=shop"
         self.migrated("CREATE TABLE t (at timestamptz DEFAULT '2020-01-01'); GRANT SELECT ON t TO deployer;")
         self.assertEqual(self.drift(), [])
-        self.assertEqual(self.drift("--database", self.url()), [])
+        self.assertEqual(self.drift("--database", self.url(SUPERUSER)), [])
 
     def test_a_migration_creates_the_schema_of_its_role(self):
         self.sql(f"GRANT CREATE ON DATABASE {self.database} TO deployer")
@@ -71,14 +72,14 @@ class DriftTest(SchemaCase):
         self.assertEqual(self.drift(), [])
 
     def test_default_privileges_and_current_user_are_those_of_the_role_that_migrates(self):
-        self.sql(f"ALTER DATABASE {self.database} OWNER TO deployer")
-        self.sql(setup := "ALTER DEFAULT PRIVILEGES FOR ROLE deployer GRANT SELECT ON TABLES TO app;")
+        self.administer(f"ALTER DATABASE {self.database} OWNER TO deployer")
+        self.administer(setup := "ALTER DEFAULT PRIVILEGES FOR ROLE deployer GRANT SELECT ON TABLES TO app;")
         (self.root / "setup.sql").write_text(setup)
         path = f"{os.path.dirname(self.server.program('initdb'))}:{os.environ['PATH']}"
         self.env.update(DATABASE_URL=self.url("deployer"), SYZYGY_SCRATCH="", SYZYGY_SETUP_FILE="setup.sql", PATH=path)
         self.migrated(USERS + "CREATE POLICY own ON users TO CURRENT_USER USING (true);")
-        self.sql("GRANT INSERT ON users TO postgres")
-        self.assertEqual(self.drift("--database", self.url()), ["unexpected grant postgres on table public.users"])
+        self.administer("GRANT INSERT ON users TO postgres")
+        self.assertEqual(self.drift("--database", self.url(SUPERUSER)), ["unexpected grant postgres on table public.users"])
 
     def test_a_role_without_access_is_advised_only_to_read(self):
         self.migrated(USERS)
@@ -88,12 +89,13 @@ class DriftTest(SchemaCase):
         self.assertEqual(self.drift("--database", self.url("reader")), [])
 
     def test_settings_that_are_easily_missed(self):
+        self.env["DATABASE_URL"] = self.url(SUPERUSER)  # who alone may create a foreign-data wrapper
         self.migrated(
             """CREATE SEQUENCE s; CREATE TABLE t (a int, b int); CREATE INDEX i ON t ((a + b)); CREATE STATISTICS x ON a, b FROM t;
             CREATE AGGREGATE total (int) (sfunc = int4pl, stype = int); CREATE TYPE r AS RANGE (subtype = text);
             CREATE FOREIGN DATA WRAPPER w; CREATE SERVER far FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE f (a int) SERVER far;"""
         )
-        self.sql(
+        self.administer(
             """ALTER SEQUENCE s SET UNLOGGED; ALTER INDEX i ALTER 1 SET STATISTICS 5; ALTER STATISTICS x SET STATISTICS 5;
             CREATE OR REPLACE AGGREGATE total (int) (sfunc = int4pl, stype = int, parallel = safe);
             DROP TYPE r; CREATE TYPE r AS RANGE (subtype = text, subtype_opclass = text_pattern_ops);
@@ -107,14 +109,14 @@ class DriftTest(SchemaCase):
             "-- +goose Up\nCREATE TABLE users (id int);\nGRANT SELECT ON goose_db_version TO app;\n"
         )
         self.syzygy("migrate", "--local")
-        self.syzygy("guard", "install", "--database", self.url(), "--reason", "test")
+        self.syzygy("guard", "install", "--database", self.url(SUPERUSER), "--reason", "test")
         self.assertEqual(self.drift(), [])
         self.assertNotIn("goose", self.syzygy("schema").stdout)
 
     def test_the_servers_own_version_of_a_column_is_left_out(self):
         """PostgreSQL 15.20 keeps one. It is planted here, so that earlier servers test this too."""
         self.migrated(USERS)
-        self.sql("UPDATE pg_attribute SET attoptions = '{pg_attver=7}' WHERE attrelid = 'users'::regclass AND attnum > 0")
+        self.administer("UPDATE pg_attribute SET attoptions = '{pg_attver=7}' WHERE attrelid = 'users'::regclass AND attnum > 0")
         self.assertEqual(self.drift(), [])
 
     def test_what_an_unfinished_step_changes_is_not_compared(self):

@@ -10,6 +10,7 @@ import re
 
 from tests.e2e.schema.changes import TEMPLATES, change_of_case
 from tests.e2e.schema.project import SEED, SHOP, SchemaCase, case_numbers
+from tests.e2e.support.postgres import OWNER, SUPERUSER
 
 CASES = case_numbers("SYZYGY_DRIFT_CASE", len(TEMPLATES))
 
@@ -46,11 +47,14 @@ def meaning_of(dump):
 
 
 class DriftOracleTest(SchemaCase):
+    """The superuser builds and changes the schema, which has a foreign-data wrapper. `drift` reads it as the database's owner."""
+
     def setUp(self):
         super().setUp()
         self.meanings = {}
         self.migrations(SHOP)
-        self.syzygy("migrate", "--local")
+        self.syzygy("migrate", "--local", DATABASE_URL=self.url(SUPERUSER))
+        self.administer(f"GRANT USAGE ON SCHEMA syzygy TO {OWNER}; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO {OWNER}")
         self.expected = self.meaning(self.database)
         self.restore(self.dump(self.database), "restored")
 
@@ -68,9 +72,9 @@ class DriftOracleTest(SchemaCase):
 
     def compare(self, change, restored):
         """Whether the change matters."""
-        self.sql("DROP DATABASE IF EXISTS changed WITH (FORCE)", "postgres")
+        self.server.drop_database("changed")
         self.sql(f"CREATE DATABASE changed TEMPLATE {'restored' if restored else self.database}", "postgres")
-        self.sql(change, "changed")
+        self.server.administer(change, "changed")
         meaning = self.meaning("changed")
         found = self.drift("--database", self.url(database="changed"))
         dumped = list(difflib.unified_diff(self.expected.splitlines(), meaning.splitlines(), n=0))

@@ -1,6 +1,7 @@
 """syzygy schema, and the file that migrate --local updates and check compares."""
 
 from tests.e2e.schema.project import DOWN, PRE, SHOP, SchemaCase
+from tests.e2e.support.postgres import SUPERUSER
 from tests.e2e.support.site import nobody
 
 USERS = PRE + "CREATE TABLE users (id serial PRIMARY KEY, name varchar(9) NOT NULL CHECK (name IN ('a', 'b')));"
@@ -30,6 +31,7 @@ class SchemaFileTest(SchemaCase):
         self.assertTrue(self.syzygy("schema").stdout.endswith(f"# Database: PostgreSQL {self.major}\n{USERS_TEXT}"))
 
     def test_a_dump_of_the_migrations_has_the_same_text(self):
+        self.env["DATABASE_URL"] = self.url(SUPERUSER)  # who alone may create a foreign-data wrapper
         self.migrations(SHOP)
         self.syzygy("migrate", "--local", said=["updated schema.txt"])
         self.migrations(self.dump(self.database, "--schema-only", "--no-owner", "--exclude-schema=syzygy"))

@@ -70,7 +70,7 @@ class TemporaryServerTest(SchemaCase):
     def test_a_missing_version_says_what_to_install(self):
         self.migrations("SELECT 1;")
         self.commit()
-        header = self.syzygy("schema", "--scratch", self.server.url).stdout.split("PostgreSQL")[0]
+        header = self.syzygy("schema", "--scratch", self.server.scratch_url).stdout.split("PostgreSQL")[0]
         (self.root / "schema.txt").write_text(header + "PostgreSQL 99\n")
         self.syzygy("check", "--schema-file", "schema.txt", code=2, said=["apt install postgresql-99", "--scratch"])
         self.syzygy("schema", "--write", "--schema-file", "schema.txt", code=2, said=["apt install postgresql-99"])

@@ -107,7 +107,8 @@ class LintTest(Branch):
         self.addCleanup(server.close)
         self.write("m/0001_tables.sql", "DROP VIEW IF EXISTS v;\nCREATE VIEW v AS SELECT 1 AS a, 2 AS b;\n")
         with server.connect("postgres") as session:
-            session.execute('CREATE ROLE "the app"; CREATE VIEW v AS SELECT 1 AS a; GRANT SELECT ON v TO "the app"')
+            server.administer('CREATE ROLE "the app"')
+            session.execute('CREATE VIEW v AS SELECT 1 AS a; GRANT SELECT ON v TO "the app"')
             lint = ("lint", "m", "--database", server.url, "--output", "json")
             findings = json.loads(self.syzygy(*lint, code=1).stdout)["findings"]
             advice = next(finding["safe"] for finding in findings if finding["rule"] == "view-loses-grants")

@@ -117,6 +117,7 @@ class Defaults(StepsTest):
         self.ends(65, project.run("split", *answers), question)
 
     def test_a_rename_is_bridged(self):
+        self.let_owner_skip_triggers()
         self.assertEqual(self.decided(RENAME, "both names").sql("SELECT every(name = full_name) FROM users"), [(True,)])
 
     def test_a_fill_fires_the_triggers_that_its_update_would(self):
@@ -131,7 +132,7 @@ class Defaults(StepsTest):
     def test_a_trigger_function_loses_its_privileges_at_once(self):
         revoke = "REVOKE ALL ON FUNCTION visit() FROM PUBLIC;"
         project = self.decided(COUNTER + revoke, "without EXECUTE", base=COUNTED + "GRANT ALL ON users TO pg_monitor;")
-        project.sql("SET ROLE pg_monitor; UPDATE users SET age = ''")
+        project.administer("SET ROLE pg_monitor; UPDATE users SET age = ''")
         self.assertEqual(
             project.sql("SELECT max(visits), has_function_privilege('pg_monitor', 'visit()', 'EXECUTE') FROM users"), [(3, False)]
         )

@@ -131,6 +131,7 @@ class InputThatIsDroppedTest(FillTest):
 
 class OwnTriggerTest(FillTest):
     def test_its_function_is_replaced_in_the_transaction_of_the_drop(self):
+        self.let_owner_skip_triggers()
         base = POSTS + FUNCTION("NEW.edited := OLD.edited + 1;") + TRIGGER("UPDATE")
         move = "ALTER TABLE posts ADD version bigint;\nALTER TABLE posts DISABLE TRIGGER USER;\nUPDATE posts SET version = edited;\n"
         move += "ALTER TABLE posts ENABLE TRIGGER USER;\n{}ALTER TABLE posts DROP edited;\n"

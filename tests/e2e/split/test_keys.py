@@ -91,7 +91,7 @@ class KeysTest(SplitFilesTest):
             with self.subTest(base=base, change=change):
                 self.reset()
                 self.split(change, base=base)
-                done = syzygy("verify", "--down", "--dir", str(self.dir), "--from", "0001", "--scratch", self.project.database)
+                done = syzygy("verify", "--down", "--dir", str(self.dir), "--from", "0001", "--scratch", self.postgres.scratch_url)
                 self.assertEqual(done.code, 0, done.out + done.err)
 
     def test_two_renamed_columns_share_their_index(self):

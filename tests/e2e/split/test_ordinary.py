@@ -129,6 +129,7 @@ class FillWithoutTriggers(OrdinaryTest):
         self.ends(65, project.run("split", SOURCE), self.DISABLE.strip(), self.ENABLE.strip())
 
     def test_only_the_backfill_skips_them(self):
+        self.let_owner_skip_triggers()
         required = "ALTER TABLE orders ALTER COLUMN cents SET NOT NULL;\n"
         for change in (
             self.ADD + self.DISABLE + self.COMPUTE + self.ENABLE,
@@ -158,6 +159,7 @@ class FillWithoutTriggers(OrdinaryTest):
 
 class UnvalidatedCheck(OrdinaryTest):
     def test_split_names_it_and_check_counts_the_rows_that_would_stop_the_backfill(self):
+        self.let_owner_skip_triggers()
         project = self.started(base=TOUCHED + "ALTER TABLE orders ADD CONSTRAINT positive CHECK (price > 0) NOT VALID;\n")
         self.assertIn("NOT VALID constraint positive", self.split(project, RENAME, "--bridge-renames").err)
         self.ends(65, project.run("check", "--base", "main", "--rows"), "constraint positive", "1 row violates it")
@@ -169,13 +171,12 @@ class UnvalidatedCheck(OrdinaryTest):
 class Privileges(OrdinaryTest):
     def test_check_and_doctor_name_what_a_step_will_lack_until_it_is_granted(self):
         project = self.project(True, m0001_orders=TOUCHED)
-        admin = project.env["DATABASE_URL"]
-        database = admin.rsplit("/", 1)[1]
+        database = project.site.database.rsplit("/", 1)[1]
         role, other = f"owner_of_{database}", f"other_in_{database}"
-        project.sql(f"CREATE ROLE {role} LOGIN; CREATE ROLE {other} LOGIN; ALTER DATABASE {database} OWNER TO {role}")
-        project.sql(f"CREATE SCHEMA closed; GRANT USAGE ON SCHEMA closed TO {role}")
-        project.sql(f"CREATE TABLE theirs (id int PRIMARY KEY); ALTER TABLE theirs OWNER TO {other}")
-        url = project.env["DATABASE_URL"] = admin.replace("postgres@", f"{role}@")
+        project.administer(f"CREATE ROLE {role} LOGIN; CREATE ROLE {other} LOGIN; ALTER DATABASE {database} OWNER TO {role}")
+        project.administer(f"CREATE SCHEMA closed; GRANT USAGE ON SCHEMA closed TO {role}")
+        project.administer(f"CREATE TABLE theirs (id int PRIMARY KEY); ALTER TABLE theirs OWNER TO {other}")
+        url = project.env["DATABASE_URL"] = self.postgres.url_of(database, role)
         (project.root / "syzygy.toml").write_text(self.settings)
         git(project, "init", "--initial-branch", "main")
         commit(project)
@@ -190,8 +191,7 @@ class Privileges(OrdinaryTest):
         check = ("check", "--base", "main", "--database")
         self.ends(0, project.run(*check, url), *grants)
         self.ends(1, project.run("doctor", "--local"), *grants)
-        with psycopg.connect(admin, autocommit=True) as session:
-            session.execute(";".join(grants))
+        project.administer(";".join(grants))
         self.assertNotIn("GRANT", self.ends(0, project.run(*check, url)).err)
         self.ends(0, project.run("doctor", "--local"))
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))

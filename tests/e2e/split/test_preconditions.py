@@ -2,6 +2,7 @@
 
 from contextlib import closing
 
+from ..support.postgres import OWNER
 from ..support.site import syzygy
 from ..support.split import FILL, ITEMS, LATE, REFUSED, RENAME, ROWS, STEP_FAILED, WIDEN, SplitFilesTest
 
@@ -30,14 +31,8 @@ class PreconditionsTest(SplitFilesTest):
 
 
 class TriggersTest(PreconditionsTest):
-    def use_owner(self):
-        """A role that is no superuser migrates. Returns its name."""
-        role = f"owner_of_{self.database}"
-        self.execute(f"CREATE ROLE {role} LOGIN; ALTER DATABASE {self.database} OWNER TO {role}")
-        self.project.database = self.project.database.replace("postgres@", f"{role}@")
-        return role
-
     def test_a_copy_fires_no_trigger_with_either_tool(self):
+        self.let_owner_skip_triggers()
         for change in COPIES:
             for tool in (self.migrate, lambda: self.assertNotIn("ERROR", self.psql(*self.files()))):
                 with self.subTest(change):
@@ -48,45 +43,47 @@ class TriggersTest(PreconditionsTest):
                     self.assertEqual((self.values("qty"), self.values("revision")), ([10, 5], [0, 1]))
 
     def test_nor_does_its_down_migration(self):
+        self.let_owner_skip_triggers()
         self.split(WIDEN + "-- syzygy:down\nALTER TABLE items ALTER COLUMN qty TYPE int;\n", base=STAMPED)
         self.migrate()
         self.migrate("--revert-to", "0001")
         self.assertEqual((self.values("pg_typeof(qty)::text"), self.values("revision")), (["integer"] * 2, [0, 0]))
 
     def test_a_role_that_cannot_skip_them_is_told_what_to_grant(self):
-        role = self.use_owner()
-        grant = f"GRANT SET ON PARAMETER session_replication_role TO {role}"
+        grant = f"GRANT SET ON PARAMETER session_replication_role TO {OWNER}"
+        revoke = grant.replace("GRANT", "REVOKE").replace(" TO ", " FROM ")
+        self.addCleanup(self.administer, revoke)
         self.prepare(WIDEN, STAMPED)
         self.assertIn(grant, self.refusal(*self.live()))
         self.assertEqual(self.try_split().code, 0)
         self.assertIn(grant, self.migrate(code=STEP_FAILED))
         self.assert_no_helpers()
-        self.execute(grant)
+        self.administer(grant)
         self.migrate("--to", "0002")
-        self.execute(grant.replace("GRANT", "REVOKE").replace(" TO ", " FROM "))
+        self.administer(revoke)
         self.assertIn(grant, self.migrate(code=STEP_FAILED))
         self.assertIn("permission denied", self.psql(self.files()[1]))
-        self.execute(grant)
+        self.administer(grant)
         self.migrate()
         self.assertEqual(self.values("revision"), [0, 0])
 
     def test_an_empty_table_needs_no_privilege(self):
-        self.use_owner()
         self.split(WIDEN, base=STAMPED.replace("INSERT INTO", "-- INSERT INTO"))
         self.migrate()
         self.assertIn("qty bigint", self.columns())
 
     def test_the_flag_lets_them_fire_only_where_they_cannot_be_skipped(self):
-        for is_owner, mode, revision in ((True, "", 1), (False, "", 0), (False, "ALWAYS", 1)):
-            with self.subTest(is_owner=is_owner, mode=mode):
+        for may_skip, mode, revision in ((False, "", 1), (True, "", 0), (True, "ALWAYS", 1)):
+            with self.subTest(may_skip=may_skip, mode=mode):
                 self.reset()
-                if is_owner:
-                    self.use_owner()
+                if may_skip:
+                    self.let_owner_skip_triggers()
                 self.split(WIDEN, "--allow-triggers", base=f"{STAMPED}ALTER TABLE items ENABLE {mode} TRIGGER stamp;")
                 self.assertEqual("fires these triggers for every row: stamp" in self.migrate(), revision > 0)
                 self.assertEqual(self.values("revision"), [revision] * 2)
 
     def test_the_guard_finds_a_trigger_that_fires_in_a_replica_session(self):
+        self.let_owner_skip_triggers()
         self.split(WIDEN, base=STAMPED)
         self.execute("ALTER TABLE items ENABLE REPLICA TRIGGER stamp")
         self.assertIn("would fire trigger stamp", self.migrate(code=STEP_FAILED))
@@ -114,7 +111,7 @@ class PublicationsTest(PreconditionsTest):
             with self.subTest(tables):
                 self.reset()
                 self.split(change, "--bridge-renames")
-                self.execute(f"CREATE PUBLICATION feed FOR {tables}")
+                self.administer(f"CREATE PUBLICATION feed FOR {tables}")
                 before = self.columns()
                 self.assertRegex(self.migrate(code=STEP_FAILED), f"publication feed would send column {helper}.*--allow-published")
                 self.assertEqual(self.columns(), before)
@@ -168,8 +165,8 @@ class SwapLockTest(PreconditionsTest):
         self.split(self.BOTH, *LATE, base=ITEMS + ROWS + "CREATE TABLE lines (id int, qty int DEFAULT 7);")
         # The event trigger sees the first DDL of the transaction.
         self.migrate("--to", self.files()[-2].name[:4])
-        self.execute("""CREATE TABLE seen (locks text[]);
-            CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
+        self.execute("CREATE TABLE seen (locks text[])")
+        self.administer("""CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
               INSERT INTO seen SELECT array_agg(relation::regclass || ' ' || mode ORDER BY relation::regclass::text, mode) FROM pg_locks
                 WHERE pid = pg_backend_pid() AND relation = 'lines'::regclass AND NOT EXISTS (TABLE seen) HAVING count(*) > 0;
             END $$;

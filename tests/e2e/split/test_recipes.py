@@ -664,7 +664,8 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         self.assertIn("one default for existing rows and another for new ones", self.split(site, "--database", site.database).err)
 
     def test_the_right_to_grant_goes_along(self) -> None:
-        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "DO $$ BEGIN CREATE ROLE \"The Clerk\"; EXCEPTION WHEN duplicate_object THEN NULL; END $$;\n"
+        self.postgres.administer('CREATE ROLE "The Clerk"')
+        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE +
                          "GRANT SELECT ON users TO \"The Clerk\" WITH GRANT OPTION;\n")  # fmt: skip
         self.applies(site)
         site.write(m0002_change="ALTER TABLE users RENAME TO people;\n")
@@ -673,7 +674,8 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         self.assertEqual(self.value(site, "SELECT has_table_privilege('The Clerk', 'users', 'SELECT WITH GRANT OPTION')"), "True")
 
     def test_the_old_name_opens_no_more_than_the_table(self) -> None:
-        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE + "DO $$ BEGIN CREATE ROLE nosy; EXCEPTION WHEN duplicate_object THEN NULL; END $$;\n"
+        self.postgres.administer("CREATE ROLE nosy")
+        site = self.site(True, m0001_base="-- syzygy:stage pre_deploy\n" + BASE +
                          "CREATE POLICY adults ON users USING (age >= 18);\nALTER TABLE users ENABLE ROW LEVEL SECURITY;\n"
                          "ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO nosy;\n")  # fmt: skip
         self.applies(site)

@@ -3,6 +3,7 @@
 import re
 import signal
 
+from ..support.postgres import SUPERUSER
 from ..support.split import ITEMS, ROWS, SET_NOT_NULL, STEP_FAILED, SplitFilesTest
 
 CHECK = "CREATE TABLE other (id int);\nALTER TABLE items ADD CONSTRAINT counted CHECK (qty IS NOT NULL);\n"
@@ -29,7 +30,7 @@ class ValidationTest(SplitFilesTest):
 
     def interrupt_validation(self, how: int) -> str:
         self.split(SET_NOT_NULL, base=WITH_NULL)
-        with self.connect() as holder:
+        with self.postgres.connect(self.database, SUPERUSER) as holder:
             holder.execute(PAUSE_VALIDATION)
             applier = self.start_migrate()
             self.wait_for_blocked_statement("VALIDATE")

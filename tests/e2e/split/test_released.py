@@ -65,14 +65,14 @@ class ReleasedFilesTest(SplitFilesTest):
         self.assert_no_helpers()
 
     def test_forced_row_security(self) -> None:
-        self.execute(f"CREATE ROLE shop_owner LOGIN; ALTER DATABASE {self.database} OWNER TO shop_owner")
-        self.project.database = self.project.database.replace("postgres@", "shop_owner@")
         security = "ALTER TABLE items ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY visible ON items USING (id > 1)"
         self.assertRegex(self.pre_deploy("widen", ROWS + security), "warning: .*row-level security")
         output = self.assert_stops()
         self.assertIn("BYPASSRLS", output)
-        self.execute("SET ROLE shop_owner; INSERT INTO items VALUES (3, 30, 'c')")
-        self.repair_and_finish(output)
+        self.execute("INSERT INTO items VALUES (3, 30, 'c')")
+        self.administer(self.printed(output, "UPDATE "))
+        self.finish()
+        self.execute("ALTER TABLE items NO FORCE ROW LEVEL SECURITY")
         self.assertEqual(self.values("qty"), [10, 20, 30])
 
     def test_child_tables(self) -> None:
@@ -114,9 +114,9 @@ class ReleasedFilesTest(SplitFilesTest):
             with self.subTest(fixture):
                 self.reset()
                 self.pre_deploy(fixture)
-                self.execute("SET session_replication_role = replica; UPDATE items SET qty = 11, code = 'x' WHERE id = 1")
+                self.administer("SET session_replication_role = replica; UPDATE items SET qty = 11, code = 'x' WHERE id = 1")
                 output = self.assert_stops()
-                self.execute("SET session_replication_role = replica; UPDATE items SET qty = 21, code = 'y' WHERE id = 2")
+                self.administer("SET session_replication_role = replica; UPDATE items SET qty = 21, code = 'y' WHERE id = 2")
                 self.repair_and_finish(output)
                 self.assertEqual(self.values(column), expected)
 
@@ -146,7 +146,7 @@ class ReleasedFilesTest(SplitFilesTest):
     def test_quoted_names(self) -> None:
         table = '"My Shop"."Order Items"'
         self.pre_deploy_not_null(f"INSERT INTO {table} VALUES (1, 10)")
-        self.execute(f'SET session_replication_role = replica; UPDATE {table} SET "Unit Count" = 11')
+        self.administer(f'SET session_replication_role = replica; UPDATE {table} SET "Unit Count" = 11')
         self.repair_and_finish(self.assert_stops(table))
         self.assertEqual(self.values('"Unit Count"', table), [11])
         self.assertIn("Unit Count bigint NOT NULL", self.columns(table))
@@ -159,7 +159,7 @@ class ReleasedFilesTest(SplitFilesTest):
 
     def test_failed_swap_after_a_setting(self) -> None:
         self.pre_deploy("search_path", "INSERT INTO shop.items VALUES (1, 10, 'a')")
-        self.execute("SET session_replication_role = replica; UPDATE shop.items SET qty = 11")
+        self.administer("SET session_replication_role = replica; UPDATE shop.items SET qty = 11")
         self.repair_and_finish(self.assert_stops("shop.items"))
         self.assertEqual(self.values("qty", "shop.items"), [11])
 
@@ -177,7 +177,7 @@ class ReleasedFilesTest(SplitFilesTest):
         (swap,) = self.files("post_deploy")
         text = swap.read_text().replace("DROP TRIGGER", "-- reviewed\ndrop /* the bridge */ trigger\n ")
         swap.write_text(text.replace("ALTER TABLE items DROP COLUMN qty", 'alter table "items"\n  drop column QTY -- old\n'))
-        self.execute("SET session_replication_role = replica; UPDATE items SET qty = 11 WHERE id = 1")
+        self.administer("SET session_replication_role = replica; UPDATE items SET qty = 11 WHERE id = 1")
         self.repair_and_finish(self.assert_stops())
         self.assertEqual(self.values("qty"), [11, 20])
 
@@ -185,7 +185,7 @@ class ReleasedFilesTest(SplitFilesTest):
         self.pre_deploy("widen")
         (swap,) = self.files("post_deploy")
         swap.write_text(swap.read_text().replace("DROP COLUMN", "DROP").replace("RENAME COLUMN", "RENAME"))
-        self.execute("SET session_replication_role = replica; UPDATE items SET qty = 11 WHERE id = 1")
+        self.administer("SET session_replication_role = replica; UPDATE items SET qty = 11 WHERE id = 1")
         self.repair_and_finish(self.assert_stops())
         self.assertEqual(self.values("qty"), [11, 20])
 

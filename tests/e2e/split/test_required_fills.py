@@ -89,9 +89,9 @@ class RequiredFills(StepsTest):
         insert = "INSERT INTO public.boards (id, team) VALUES ({}, 2)".format
         project.sql(f"SET search_path = pg_catalog; {insert(2)}")
         project.sql(f"INSERT INTO members VALUES (9, 2); {insert(3)}; DELETE FROM members WHERE id = 9")
-        project.sql(f"SET ROLE pg_write_all_data; {insert(4)}")
+        project.administer(f"SET ROLE pg_write_all_data; {insert(4)}")
         project.sql("GRANT SELECT ON members TO PUBLIC; ALTER TABLE members ENABLE ROW LEVEL SECURITY")
-        project.sql(f"CREATE POLICY few ON members USING (id > 7); SET ROLE pg_write_all_data; {insert(5)}")
+        project.administer(f"CREATE POLICY few ON members USING (id > 7); SET ROLE pg_write_all_data; {insert(5)}")
         self.assertEqual(project.sql(OWNERS), [([7, 8, None, None, None],)])
         self.finish(project)
         self.assertEqual(project.sql(OWNERS), [([7, 8, 8, 8, 8],)])

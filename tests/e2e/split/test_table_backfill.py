@@ -56,9 +56,6 @@ class TableBackfill(StepsTest):
         trigger = """CREATE FUNCTION reject() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION ''fired''; END';
             CREATE TRIGGER reject AFTER UPDATE ON users EXECUTE FUNCTION reject();"""
         project = self.project(True, m0001_users=USERS + trigger)
-        [(name,)] = project.sql("SELECT current_database()")
-        project.sql(f"CREATE ROLE owner_{name} LOGIN; ALTER DATABASE {name} OWNER TO owner_{name}")
-        project.env["DATABASE_URL"] = project.env["DATABASE_URL"].replace("postgres@", f"owner_{name}@")
         self.ends(0, project.run("migrate", "--local"))
         self.split(project, MOVE)
         self.ends(0, project.run(*PRE_DEPLOY))

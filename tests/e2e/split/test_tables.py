@@ -91,8 +91,9 @@ class MoveToAnotherTable(StepsTest):
     def test_a_role_with_equal_privileges_writes_both_sides(self):
         role = "app_" + uuid.uuid4().hex
         grant = f"GRANT SELECT, INSERT, UPDATE ON {{}} TO {role};\n"
-        project = self.between_the_stages(f"{USERS}CREATE ROLE {role};" + grant.format("users"), MOVE + grant.format("faxes"))
-        project.sql(f"SET ROLE {role}; INSERT INTO users VALUES (2, 'Bo', 'old'); UPDATE faxes SET number = number || '!'")
+        self.postgres.administer(f"CREATE ROLE {role}")
+        project = self.between_the_stages(USERS + grant.format("users"), MOVE + grant.format("faxes"))
+        project.administer(f"SET ROLE {role}; INSERT INTO users VALUES (2, 'Bo', 'old'); UPDATE faxes SET number = number || '!'")
         self.assertEqual(project.sql("SELECT fax FROM users ORDER BY id"), [("555-0100!",), ("old!",)])
 
     def test_a_write_that_bypasses_the_triggers_stops_the_drop(self):

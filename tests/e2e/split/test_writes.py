@@ -30,7 +30,7 @@ class FillTest(SplitFilesTest):
         self.migrate("--pre-deploy")
         self.assertEqual(self.values("label"), ["A", "B"])
         self.execute("INSERT INTO items (id, code) VALUES (3, 'c'); UPDATE items SET code = 'x' WHERE id = 1")
-        self.execute("SET session_replication_role = replica; INSERT INTO items (id, code) VALUES (4, 'd')")
+        self.administer("SET session_replication_role = replica; INSERT INTO items (id, code) VALUES (4, 'd')")
         self.assertEqual(self.values("label"), ["X", "B", "C", "D"])
         self.finish(["X", "B", "C", "D"])
 

@@ -4,6 +4,7 @@ import re
 from dataclasses import dataclass
 from random import Random
 
+from ..support.postgres import SUPERUSER
 from .changes import Change, generate_change
 from .datatypes import DEFINITIONS
 from .tables import APPLICATION, OVERVIEW, OWNER, PARENTS, UNRELATED, generate_table
@@ -48,7 +49,7 @@ def generate_case(seed: int, number: int) -> Case:
     prelude = [definition for name, definition in DEFINITIONS.items() if re.search(rf"\b{name}\b", text)]
     if PARENTS in text:
         prelude += _PARENTS
-    role = OWNER if rng.random() < 0.75 else "postgres"
+    role = OWNER if rng.random() < 0.75 else SUPERUSER
     migrator = Migrator(
         role,
         "UTC" if rng.random() < 0.75 else "Europe/Berlin",

@@ -8,7 +8,7 @@ from unittest import mock
 
 import psycopg
 
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import BOUND
 from . import schemas, snapshot
 from .application import Statement
@@ -19,7 +19,6 @@ from .workspace import SETUP_FILE, Workspace
 
 _SERVER_SETTINGS = {
     "jit": "off",
-    "autovacuum": "off",  # Database.clear() vacuums between cases
     "synchronous_commit": "off",
     "max_wal_size": "64MB",
     "TimeZone": "UTC",
@@ -27,14 +26,14 @@ _SERVER_SETTINGS = {
     "log_line_prefix": "%e ",
     "log_min_error_statement": "panic",
 }
-_CASES_BETWEEN_VACUUMS = 100
+_CASES_BETWEEN_VACUUMS = 100  # the catalog grows faster than autovacuum shrinks it
 
 
 def start_postgres(installation: str) -> Postgres:
     """`installation` is a bin directory, or empty for the default."""
     with mock.patch.dict(os.environ, {"SYZYGY_TEST_POSTGRES": installation} if installation else {}):
         postgres = Postgres()
-    with postgres.connect("postgres") as connection:
+    with postgres.connect("postgres", SUPERUSER) as connection:
         for name, value in _SERVER_SETTINGS.items():
             connection.execute(f"ALTER SYSTEM SET {name} = '{value}'")
         connection.execute("SELECT pg_reload_conf()")
@@ -43,18 +42,21 @@ def start_postgres(installation: str) -> Postgres:
 
 
 class Database:
-    """`client` serves the application and the snapshots; `migrator` has session state of its own."""
+    """`client` serves the application and the snapshots; `migrator` has session state of its own.
+
+    Both log in as the superuser, so that they can act as each role of a case.
+    """
 
     def __init__(self, postgres: Postgres, name: str, template: str = "template1") -> None:
         self.name = name
         self._postgres = postgres
-        with postgres.connect("postgres") as connection:
+        with postgres.connect("postgres", SUPERUSER) as connection:
             connection.execute(f"CREATE DATABASE {name} OWNER {OWNER} TEMPLATE {template} STRATEGY FILE_COPY")
         self._loads = 0
         self.connect()
 
     def connect(self) -> None:
-        self.client, self.migrator = self._postgres.connect(self.name), self._postgres.connect(self.name)
+        self.client, self.migrator = self._postgres.connect(self.name, SUPERUSER), self._postgres.connect(self.name, SUPERUSER)
         self.client.prepare_threshold = self.migrator.prepare_threshold = None
         snapshot.prepare(self.client)
         schemas.prepare(self.client)

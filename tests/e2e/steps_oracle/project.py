@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ..support.manual import GIT_SETTINGS
-from ..support.postgres import Postgres
+from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import BOUND, wait_until
 from ..support.site import Ended
 
@@ -20,7 +20,7 @@ _databases = itertools.count(1)
 _TRAP = """
 CREATE SCHEMA trap;
 CREATE SEQUENCE trap.statements;
-CREATE FUNCTION trap.hold() RETURNS event_trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$
+CREATE FUNCTION trap.hold() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER SET lock_timeout = 0 AS $$
 BEGIN
   IF nextval('trap.statements') = {} THEN PERFORM pg_advisory_xact_lock(1); END IF;
 END $$;
@@ -92,7 +92,7 @@ class Project:
 
     def kill(self, arguments: list[str], statement: int) -> bool:
         """Runs syzygy, and kills it during that DDL statement. False if it ends before."""
-        with self._postgres.connect(self.database) as connection:
+        with self._postgres.connect(self.database, SUPERUSER) as connection:
             connection.execute(_TRAP.format(statement))
             connection.execute("SELECT pg_advisory_lock(1)")
             env, quiet = {**self._env, "DATABASE_URL": self.url}, subprocess.DEVNULL

@@ -5,7 +5,7 @@ import signal
 
 import psycopg
 
-from .postgres import Postgres
+from .postgres import OWNER, Postgres
 from .processes import Process, ScratchDirectory, free_port, listens, wait_until
 from .relay import Relay
 
@@ -14,7 +14,7 @@ class Pooler:
     """`settings` are those of pgbouncer.ini. SYZYGY_TEST_PGBOUNCER names a program to use instead of Debian's."""
 
     def __init__(self, server: Postgres | Relay, **settings: str) -> None:
-        self._settings = {"default_pool_size": "10", "server_login_retry": "1", "admin_users": "postgres", **settings}
+        self._settings = {"default_pool_size": "10", "server_login_retry": "1", "admin_users": OWNER, **settings}
         self._directory = ScratchDirectory("pooler")
         try:
             self.port = free_port()
@@ -28,7 +28,7 @@ class Pooler:
     def _serve(self, server: int) -> Process:
         config, users, log = (os.path.join(self._directory.path, name) for name in ("pgbouncer.ini", "users", "log"))
         with open(users, "w", encoding="utf-8") as file:
-            file.write('"postgres" ""\n')
+            file.write(f'"{OWNER}" ""\n')
         with open(config, "w", encoding="utf-8") as file:
             file.write(f"[databases]\n* = host=127.0.0.1 port={server}\n"
                        f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\nunix_socket_dir =\n"
@@ -39,8 +39,8 @@ class Pooler:
         return Process([os.environ.get("SYZYGY_TEST_PGBOUNCER", "/usr/sbin/pgbouncer"), config], log, user=user)
 
     def of(self, url: str) -> str:
-        """The same database, through this pooler."""
-        return f"postgresql://postgres@127.0.0.1:{self.port}/{url.rsplit('/', 1)[1]}"
+        """The same database as its owner, through this pooler."""
+        return f"postgresql://{OWNER}@127.0.0.1:{self.port}/{url.rsplit('/', 1)[1]}"
 
     def command(self, text: str) -> None:
         """Runs it on the console."""

@@ -1,4 +1,8 @@
-"""A PostgreSQL server of a test's own: on the loopback, without fsync, gone with the test."""
+"""A PostgreSQL server of a test's own: on the loopback, without fsync, gone with the test.
+
+As on a managed service, autovacuum runs, and the role `postgres` owns every database but is no superuser. A test that needs one asks
+with administer(), superuser_url(), scratch_url or the role SUPERUSER.
+"""
 
 import contextlib
 import glob
@@ -17,8 +21,9 @@ from .processes import Process, ScratchDirectory, free_port, listens, wait_until
 from .small_disk import SmallDisk
 
 OWNER = "postgres"
-SUPERUSER = "postgres"
+SUPERUSER = "cluster_admin"
 
+_CREATE_OWNER = f"CREATE ROLE {OWNER} LOGIN CREATEDB; ALTER DATABASE postgres OWNER TO {OWNER}"
 _TEMPLATES = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", "..", "build", "initdb"))
 _TEMPLATES_MAX = 8  # of 40 MB each; further servers run initdb
 _servers_created = itertools.count()
@@ -37,7 +42,7 @@ def administer(url: str, statement: str) -> List[Tuple[Any, ...]]:
 
 
 class Postgres:
-    """Starts at construction; the superuser is `postgres`, without a password. `env` is added to the server's. close() ends it.
+    """Starts at construction; no role needs a password. `env` is added to the server's. close() ends it.
     With a `disk` it runs where that is seen, and `all_there` says whether its data lies there, too."""
 
     def __init__(self, connections: int = 100, disk: Optional[SmallDisk] = None, all_there: bool = False, **env: str) -> None:
@@ -63,7 +68,7 @@ class Postgres:
             "-D",
             self.data,
             "-U",
-            "postgres",
+            SUPERUSER,
             "-A",
             "trust",
             "-E",
@@ -91,6 +96,18 @@ class Postgres:
             subprocess.run(["cp", "-a", template, self.data], check=True)
             return
         subprocess.run(self._how + initdb, check=True, stdout=subprocess.DEVNULL, cwd="/")
+        single_user = [
+            *self._how,
+            self.program("postgres"),
+            "--single",
+            "-F",
+            "-D",
+            self.data,
+            "--exit_on_error=on",
+            "--log_checkpoints=off",
+            "postgres",
+        ]
+        subprocess.run(single_user, input=_CREATE_OWNER, text=True, check=True, stdout=subprocess.DEVNULL, cwd="/")
         if template:
             _save(self.data, template)
 

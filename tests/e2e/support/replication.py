@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from .postgres import Postgres
+from .postgres import SUPERUSER, Postgres
 from .processes import wait_until
 from .relay import Relay
 
@@ -22,7 +22,7 @@ class Server(Postgres):
 
     def __init__(self, image: str, *settings: str) -> None:
         self.image = image
-        self._settings = ("wal_keep_size = 128MB", "autovacuum = off", "jit = off", *settings)
+        self._settings = ("wal_keep_size = 128MB", "jit = off", *settings)
         super().__init__()
 
     def _create_data(self, initdb: list[str]) -> None:
@@ -31,8 +31,8 @@ class Server(Postgres):
             file.writelines(f"{setting}\n" for setting in self._settings)
 
     def value(self, query: str) -> object:
-        with self.connect("postgres") as connection:
-            return connection.execute(query).fetchall()[0][0]
+        """Asks as the superuser, who can watch and control the replication."""
+        return self.administer(query)[0][0]
 
     def shut_down(self) -> None:
         self._process.stop(signal.SIGINT)
@@ -54,7 +54,7 @@ class Standby(Server):
     def __init__(self, primary: Server, *settings: str) -> None:
         self._primary = primary
         self.link = Relay(primary.port)
-        source = f"primary_conninfo = 'host=127.0.0.1 port={self.link.port} user=postgres application_name={self.NAME}'"
+        source = f"primary_conninfo = 'host=127.0.0.1 port={self.link.port} user={SUPERUSER} application_name={self.NAME}'"
         super().__init__(primary.image, source, "wal_retrieve_retry_interval = 100ms", *settings)
 
     def _create_data(self, initdb: list[str]) -> None:

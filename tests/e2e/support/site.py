@@ -10,7 +10,7 @@ import unittest
 from typing import Dict, List, Mapping, NamedTuple, Optional
 
 from .daemon import Daemon
-from .postgres import Postgres
+from .postgres import OWNER, Postgres
 from .processes import BOUND, SLOWNESS, Process, ScratchDirectory, free_port, wait_until
 
 PARTIES = ("eu-west", "us-east", "ap-south")
@@ -60,7 +60,7 @@ class Site:
             self.database = f"sqlite://{self.path('target.db')}"
         else:
             postgres.create_database(f"site_{number}")
-            self.database = f"postgresql://postgres@127.0.0.1:{postgres.port}/site_{number}"
+            self.database = postgres.url_of(f"site_{number}")
         self.runs: Dict[str, Process] = {}
 
     def path(self, name: str) -> str:
@@ -149,6 +149,12 @@ class CliTest(unittest.TestCase):
         self.addCleanup(site.close)
         site.write(**files)
         return site
+
+    def let_owner_skip_triggers(self) -> None:
+        """Grants what the manual asks for before a backfill skips a table's triggers. The grant covers the server, so it ends with the test."""
+        privilege = "SET ON PARAMETER session_replication_role"
+        self.postgres.administer(f"GRANT {privilege} TO {OWNER}")
+        self.addCleanup(self.postgres.administer, f"REVOKE {privilege} FROM {OWNER}")
 
     def tables(self, site: Site) -> List[str]:
         if site.database.startswith("sqlite"):

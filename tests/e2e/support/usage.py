@@ -8,7 +8,7 @@ from typing import Any, Iterator
 import psycopg
 
 from .daemon import Daemon
-from .postgres import Postgres
+from .postgres import OWNER, Postgres, administer
 from .replication import Image, Server, Standby
 from .site import Site
 
@@ -21,12 +21,12 @@ GRANT ALL ON orders, customers TO shop;
 """
 
 
-def url_of(site: Site, server: Postgres, role: str = "postgres") -> str:
-    return f"postgresql://{role}@127.0.0.1:{server.port}/{site.database.rsplit('/', 1)[1]}"
+def url_of(site: Site, server: Postgres, role: str = OWNER) -> str:
+    return server.url_of(site.database.rsplit("/", 1)[1], role)
 
 
 class StatisticsTest(unittest.TestCase):
-    """The cases of a class share a daemon and a server, which has the role `shop`."""
+    """The cases of a class share a daemon and a server, which has the role `shop`. The owner may read its statements."""
 
     daemon: Daemon
     image: Image
@@ -40,14 +40,14 @@ class StatisticsTest(unittest.TestCase):
         cls.addClassCleanup(cls.server.close)
         cls.daemon = Daemon()
         cls.addClassCleanup(cls.daemon.close)
-        with cls.server.connect("postgres") as connection:
-            connection.execute("CREATE ROLE shop LOGIN")
+        cls.server.administer(f"CREATE ROLE shop LOGIN; GRANT pg_read_all_stats TO {OWNER}")
 
     def shop(self, more: str = "") -> Site:
         """A database in which migration 0001 has created SHOP and `more`."""
         site = Site(self.daemon, self.server)
         self.addCleanup(site.close)
-        site.write(m0001_shop="CREATE EXTENSION pg_stat_statements;" + SHOP + more)
+        administer(site.database, "CREATE EXTENSION pg_stat_statements")
+        site.write(m0001_shop=SHOP + more)
         self.assertEqual(0, site.alone().code)
         return site
 

@@ -25,8 +25,7 @@ def play(
     with ExitStack() as stack:
         root = Path(stack.enter_context(closing(ScratchDirectory("team"))).path)
         postgres = stack.enter_context(closing(Postgres()))
-        with postgres.connect("postgres") as database:
-            database.execute("CREATE ROLE reader LOGIN")
+        postgres.administer("CREATE ROLE reader LOGIN")
         daemon = stack.enter_context(closing(Daemon("--presence-lease", PRESENCE_LEASE)))
         (root / "bin").mkdir()
         (root / "bin/syzygy").symlink_to(os.environ["SYZYGY"])

@@ -93,14 +93,14 @@ def frozen_applier(team: Team, job: Job) -> None:
 def _broken_tenant(team: Team) -> Iterator[str]:
     """An event trigger rejects the schema changes of a tenant that is not the last."""
     tenant = team.rng.choice(team.fleet.tenants[:-1])
-    team.fleet.sql(
+    team.fleet.administer(
         tenant,
         f"""CREATE FUNCTION public.reject() RETURNS event_trigger LANGUAGE plpgsql AS
               $$ BEGIN IF current_schema() = $name${tenant}$name$ THEN RAISE 'out of order'; END IF; END $$;
             CREATE EVENT TRIGGER reject ON ddl_command_start WHEN TAG IN ('ALTER TABLE', 'CREATE INDEX') EXECUTE FUNCTION public.reject()""",
     )
     yield tenant
-    team.fleet.sql(tenant, "DROP FUNCTION public.reject() CASCADE")
+    team.fleet.administer(tenant, "DROP FUNCTION public.reject() CASCADE")
 
 
 def failing_tenant(team: Team, job: Job) -> None:

@@ -68,6 +68,11 @@ class Fleet:
             connection.execute(SQL("CREATE SCHEMA {}").format(Identifier(name)))
         self.sql(LEAD, "INSERT INTO public.tenants (name, shard) VALUES (%s, %s)", name, shard.name if shard else None)
 
+    def administer(self, tenant: str, statement: str) -> list[tuple[Any, ...]]:
+        """Runs SQL as the superuser, in the tenant's database."""
+        database = self.databases[tenant]
+        return database.server.administer(statement, database.name)
+
     def connect(self, tenant: str) -> psycopg.Connection[Any]:
         """In autocommit mode, with only the tenant's schema on its search path."""
         database = self.databases[tenant]

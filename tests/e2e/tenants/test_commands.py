@@ -165,7 +165,7 @@ class CommandsTest(FleetTest):
     def test_drift_compares_each_schema_by_itself(self) -> None:
         fleet = self.deployed()
         fleet.sql("birch", ADD_PHONE)
-        scratch = f"postgresql://postgres@127.0.0.1:{self.second_server().port}/postgres"
+        scratch = self.second_server().scratch_url
         report = json.loads(self.ends(1, fleet.run("v1", "drift", "--scratch", scratch, "--output", "json")).out)
         found = [(entry["tenant"], change["subject"]) for entry in report["tenants"] for change in entry["result"]["differences"]]
         self.assertEqual(found, [("birch", "column phone on table birch.users")])

@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from ..support.postgres import Postgres
+from ..support.postgres import OWNER, Postgres
 from .fleet import LEAD, USERS, Fleet, FleetTest
 
 WHERE = "CREATE TABLE seen AS SELECT current_database()::text, current_schemas(false)::text[];"
@@ -100,10 +100,10 @@ class ListingTest(FleetTest):
         fleet = self.project()
         shard = fleet.add_shard("b", server)
         fleet.add_tenant("far", shard)
-        fleet.sql("far", "CREATE ROLE migrator SUPERUSER LOGIN PASSWORD 'hunter2'")
-        rules = Path(fleet.sql("far", "SHOW hba_file")[0][0])
+        server.administer(f"CREATE ROLE migrator LOGIN PASSWORD 'hunter2' IN ROLE {OWNER}")
+        rules = Path(server.data, "pg_hba.conf")
         rules.write_text("host all migrator 127.0.0.1/32 password\n" + rules.read_text())
-        fleet.sql("far", "SELECT pg_reload_conf()")
+        server.administer("SELECT pg_reload_conf()")
         fleet.env[f"SYZYGY_SHARD_{shard.name.upper()}"] = shard.url.replace("postgres@", "migrator@")
         self.assertEqual(self.outcomes(0, fleet, **{f"SYZYGY_PASSWORD_COMMAND_{shard.name.upper()}": "echo hunter2"})["far"], "done")
         self.assertEqual(self.outcomes(66, fleet, PGPASSWORD="hunter2", SYZYGY_PASSWORD_COMMAND="echo hunter2")["far"], "failed")

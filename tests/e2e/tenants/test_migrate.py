@@ -209,7 +209,7 @@ class Features(RunTest):
         counted = self.ends(0, fleet.run("v2", "migrate", "--keep-dropped", "1h", "--output", "json"), "tenant birch: 0003: ")
         self.assertEqual(list(json.loads(counted.out)["tenant_steps"]), ["acme", "birch"])
         expire = r"""UPDATE pg_description SET description = regexp_replace(description, '"expires_at": *[0-9.]+', '"expires_at": 1')"""
-        fleet.sql(LEAD, expire + " WHERE description LIKE 'syzygy:copy%'")
+        fleet.administer(LEAD, expire + " WHERE description LIKE 'syzygy:copy%'")
         self.ends(0, fleet.run("v2", *POST), "removed the expired copies of 2 tenants")
 
     def test_flyway_keeps_a_history_and_placeholders_per_tenant(self):

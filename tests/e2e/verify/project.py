@@ -21,9 +21,8 @@ class VerifyCase(unittest.TestCase):
 
     @classmethod
     def sql(cls, statement, database="postgres"):
-        with cls.server.connect(database) as connection:
-            cursor = connection.execute(statement)
-            return cursor.fetchall() if cursor.description else None
+        """As the superuser, which `verify` requires on its scratch server."""
+        return cls.server.administer(statement, database)
 
     def setUp(self):
         directory = ScratchDirectory("verify")
@@ -50,7 +49,7 @@ class VerifyCase(unittest.TestCase):
         return "--workload", "workload.json"
 
     def command(self, *flags, scratch=None):
-        return [os.environ["SYZYGY"], "verify", "--dir", "migrations", "--scratch", scratch or self.server.url, *flags]
+        return [os.environ["SYZYGY"], "verify", "--dir", "migrations", "--scratch", scratch or self.server.scratch_url, *flags]
 
     def verify(self, *flags, code=0, scratch=None):
         done = subprocess.run(self.command(*flags, scratch=scratch), cwd=self.root, capture_output=True, text=True, timeout=BOUND)

@@ -11,6 +11,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.e2e.support.postgres import OWNER
 from tests.e2e.support.processes import BOUND, ScratchDirectory
 from tests.e2e.verify.django_client import DjangoClient
 from tests.e2e.verify.node_client import NodeClient
@@ -79,7 +80,7 @@ class RealClientsTest(VerifyCase):
         cls.addClassCleanup(directory.close)
         cls.sql("ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements")
         cls.server.restart(signal.SIGINT)
-        cls.sql("CREATE ROLE app LOGIN")
+        cls.sql(f"CREATE ROLE app LOGIN; GRANT pg_read_all_stats TO {OWNER}")
         cls.server.create_database("shop")
         cls.sql("CREATE EXTENSION pg_stat_statements", "shop")
         url = cls.server.url.removesuffix("postgres") + "shop"

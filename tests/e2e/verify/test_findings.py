@@ -10,7 +10,7 @@ import unittest
 import xml.etree.ElementTree
 from pathlib import Path
 
-from tests.e2e.support.postgres import _binaries
+from tests.e2e.support.postgres import SUPERUSER, _binaries
 from tests.e2e.support.processes import BOUND
 from tests.e2e.verify.project import POST, PRE, VerifyCase
 
@@ -81,7 +81,7 @@ class OutputTest(VerifyCase):
             (("--workload", "missing.json"), None, "missing.json"),
             ((*self.flags, "--schema", "migrations"), None, "--schema migrations cannot be read"),
             (self.flags, "sqlite:///scratch.db", "--scratch is not a PostgreSQL URL"),
-            (self.flags, self.server.url.replace("postgres@", "postgres:hunter2@") + "_missing", "Check the database name in --scratch"),
+            (self.flags, self.server.scratch_url.replace("@", ":hunter2@") + "_missing", "Check the database name in --scratch"),
         ):
             with self.subTest(said):
                 error = self.verify(*flags, scratch=scratch, code=2).stderr
@@ -169,7 +169,7 @@ class CheckingTest(VerifyCase):
             "--schema-only",
             "-f",
             self.root / "schema.sql",
-            self.server.url.removesuffix("postgres") + "production",
+            self.server.url_of("production", SUPERUSER),
         ]
         subprocess.run(dump, check=True, timeout=BOUND)
         self.sql("DROP DATABASE production")
@@ -179,7 +179,7 @@ class CheckingTest(VerifyCase):
         )
         flags = self.exported((JOIN, "web", 1), ("SELECT name FROM names", "web", 1))
         self.assertIn("pg_dump --schema-only with --schema", self.verify(*flags, code=2).stderr)
-        scratch = self.server.url + "?role=deployer&search_path=shop"
+        scratch = self.server.scratch_url + "?role=deployer&search_path=shop"
         self.assertEqual(self.found(*flags, "--schema", "schema.sql", scratch=scratch, code=1), [("broken-query", "0002", 4)])
 
     def test_a_role_gets_its_search_path(self):

@@ -2,6 +2,7 @@
 
 import unittest
 
+from tests.e2e.support.postgres import SUPERUSER
 from tests.e2e.verify.project import PRE, VerifyCase
 
 
@@ -23,7 +24,7 @@ class IsolationTest(VerifyCase):
         self.assert_skipped(
             f"""CREATE EXTENSION postgres_fdw;
             CREATE SERVER other FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', port '{self.server.port}', dbname 'other');
-            DO $$ BEGIN CREATE USER MAPPING FOR CURRENT_USER SERVER other OPTIONS (user 'postgres'); END $$;
+            DO $$ BEGIN CREATE USER MAPPING FOR CURRENT_USER SERVER other OPTIONS (user '{SUPERUSER}'); END $$;
             CREATE FOREIGN TABLE inbox (id int) SERVER other;
             """,
             "DELETE FROM inbox",
@@ -32,7 +33,7 @@ class IsolationTest(VerifyCase):
         )
 
     def test_dblink_in_a_function_a_trigger_and_dynamic_sql(self):
-        link = f"host=127.0.0.1 port={self.server.port} user=postgres dbname=other"
+        link = f"host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other"
         call = f"dblink_exec('{link}', 'DELETE FROM inbox')"
         self.assert_skipped(
             "",
@@ -50,7 +51,7 @@ class IsolationTest(VerifyCase):
         )
 
     def test_the_servers_own_state(self):
-        link = f"host=127.0.0.1 port={self.server.port} user=postgres dbname=other"
+        link = f"host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other"
         self.assert_skipped(
             "CREATE FUNCTION slot() RETURNS void LANGUAGE sql AS $$ SELECT pg_create_physical_replication_slot('kept') $$;\n",
             "SELECT slot()",

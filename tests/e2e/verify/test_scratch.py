@@ -7,6 +7,7 @@ import signal
 import subprocess
 import unittest
 
+from tests.e2e.support.postgres import SUPERUSER
 from tests.e2e.support.processes import BOUND, wait_until
 from tests.e2e.verify.project import PRE, VerifyCase
 
@@ -67,9 +68,9 @@ class ScratchServerTest(VerifyCase):
             f"CREATE TABLESPACE fast LOCATION '{self.root}'",
             f"CREATE SUBSCRIPTION feed CONNECTION 'host=127.0.0.1 port={self.server.port}' PUBLICATION p WITH (connect = false)",
             f"COPY users TO '{self.root}/copied'",
-            f"SELECT dblink_exec('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'ALTER SEQUENCE touched RENAME TO t')",
-            f"DO $$ BEGIN PERFORM FROM dblink ('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int); END $$",
-            f"CREATE TABLE fetched AS SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int)",
+            f"SELECT dblink_exec('host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other', 'ALTER SEQUENCE touched RENAME TO t')",
+            f"DO $$ BEGIN PERFORM FROM dblink ('host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other', 'SELECT nextval(''touched'')') t (n int); END $$",
+            f"CREATE TABLE fetched AS SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other', 'SELECT nextval(''touched'')') t (n int)",
             "DO $$ BEGIN EXECUTE 'ALTER DATABASE ' || 'other OWNER TO resident'; END $$",
             "DO $$ BEGIN COMMIT; ALTER ROLE resident SUPERUSER; END $$",
         )
@@ -99,7 +100,7 @@ class ScratchServerTest(VerifyCase):
         self.assertIn("0002_m.sql:2:1: warning: this statement may change", self.verify(*flags, "--warnings-as-errors", code=1).stdout)
 
     def test_a_materialized_view_does_not_read_another_database(self):
-        query = f"SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user=postgres dbname=other', 'SELECT nextval(''touched'')') t (n int)"
+        query = f"SELECT n FROM dblink('host=127.0.0.1 port={self.server.port} user={SUPERUSER} dbname=other', 'SELECT nextval(''touched'')') t (n int)"
         views = [f"CREATE MATERIALIZED VIEW v{i} AS {query} {end};\n" for i, end in enumerate(("-- c\n", "WITH DATA", "WITH NO DATA"))]
         self.migrations(TABLE + "CREATE EXTENSION dblink;\n" + "".join(views), PRE + "REFRESH MATERIALIZED VIEW v2;")
         report = self.report(*self.exported(("SELECT n FROM v0, users", "postgres", 1)))
@@ -162,7 +163,7 @@ class ScratchServerTest(VerifyCase):
     def test_a_second_run_waits_and_removes_what_a_killed_one_left(self):
         first = self.start_and_hold()
         self.migrations(TABLE, "ALTER TABLE users ADD COLUMN age int;")
-        second, log = self.start(*self.exported(QUERY), scratch=self.server.url.removesuffix("postgres") + "other")
+        second, log = self.start(*self.exported(QUERY), scratch=self.server.url_of("other", SUPERUSER))
         wait_until("the second run waits", lambda: "waiting for another verification" in log.read_text())
         self.assertIsNone(first.poll())
         first.kill()
@@ -170,7 +171,7 @@ class ScratchServerTest(VerifyCase):
 
     def test_an_ordinary_user_is_refused(self):
         self.migrations(TABLE)
-        done = self.verify(*self.exported(QUERY), scratch=self.server.url.replace("postgres@", "resident@"), code=2)
+        done = self.verify(*self.exported(QUERY), scratch=self.server.url_of("postgres", "resident"), code=2)
         self.assertIn("is not a superuser", done.stderr)
 
 

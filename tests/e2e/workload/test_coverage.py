@@ -5,7 +5,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from ..support.postgres import _binaries
+from ..support.postgres import OWNER, _binaries, administer, superuser_url
 from ..support.processes import BOUND
 from ..support.replication import Server
 from ..support.site import Site, syzygy
@@ -17,13 +17,15 @@ PRE = "-- syzygy:stage pre_deploy\n"
 class Coverage(StatisticsTest):
     def dump(self, site):
         subprocess.run(
-            [Path(_binaries(), "pg_dump"), "--schema-only", "-f", site.path("schema.sql"), site.database], check=True, timeout=BOUND
+            [Path(_binaries(), "pg_dump"), "--schema-only", "-f", site.path("schema.sql"), superuser_url(site.database)],
+            check=True,
+            timeout=BOUND,
         )
         return "--schema", site.path("schema.sql")
 
     def verify(self, site, *flags, code=0):
         Path(site.path("workload.json")).write_text(syzygy("workload", "export", "--database", site.database).out)
-        scratch = url_of(site, self.server)
+        scratch = self.server.scratch_url
         ended = syzygy(
             "verify", "--dir", site.dir, "--workload", site.path("workload.json"), "--scratch", scratch, "--output", "json", *flags
         )
@@ -55,7 +57,7 @@ class Coverage(StatisticsTest):
         site = self.shop(
             "CREATE SCHEMA app; CREATE TABLE app.users (id int, fax text); GRANT USAGE ON SCHEMA app TO shop; GRANT SELECT ON app.users TO shop;"
         )
-        self.client(site.database).execute(f'ALTER ROLE shop IN DATABASE "{site.database.rsplit("/", 1)[1]}" SET search_path = app')
+        administer(site.database, f'ALTER ROLE shop IN DATABASE "{site.database.rsplit("/", 1)[1]}" SET search_path = app')
         self.client(url_of(site, self.server, "shop")).execute("SELECT fax FROM users")
         site.write(m0002_drop=PRE + "ALTER TABLE app.users DROP fax;")
         self.assertEqual(["SELECT fax FROM users"], [one["query"] for one in self.verify(site, code=1)["findings"]])
@@ -72,12 +74,11 @@ class Coverage(StatisticsTest):
     def test_new_objects_belong_to_the_role_that_migrates(self):
         site = Site(self.daemon, self.server)
         self.addCleanup(site.close)
-        self.client(site.database).execute(
-            f'CREATE EXTENSION pg_stat_statements; ALTER DATABASE "{site.database.rsplit("/", 1)[1]}" OWNER TO shop'
-        )
+        administer(site.database, f'CREATE EXTENSION pg_stat_statements; ALTER DATABASE "{site.database.rsplit("/", 1)[1]}" OWNER TO shop')
         owner = url_of(site, self.server, "shop")
         site.write(m0001_users="CREATE TABLE users (id int); CREATE VIEW directory AS SELECT id FROM users;")
         self.assertEqual(0, syzygy("migrate", "--local", "--database", owner, "--dir", site.dir).code)
+        self.client(owner).execute(f"GRANT USAGE ON SCHEMA syzygy TO {OWNER}; GRANT SELECT ON ALL TABLES IN SCHEMA syzygy TO {OWNER}")
         self.client(owner).execute("SELECT id FROM directory")
         site.write(
             m0002_phones=PRE
@@ -88,7 +89,8 @@ class Coverage(StatisticsTest):
     def test_the_export_has_its_period_and_warns_of_evictions(self):
         server = Server(self.image.data, PRELOAD + "\npg_stat_statements.max = 100")
         self.addCleanup(server.close)
-        self.client(server.url).execute("CREATE EXTENSION pg_stat_statements;" + "".join(f"SET app.setting_{n} = 1;" for n in range(200)))
+        server.administer(f"CREATE EXTENSION pg_stat_statements; GRANT pg_read_all_stats TO {OWNER}")
+        self.client(server.url).execute("".join(f"SET app.setting_{n} = 1;" for n in range(200)))
         ended = syzygy("workload", "export", "--database", server.url)
         workload = json.loads(ended.out)
         self.assertGreater(workload["period_seconds"], 0)

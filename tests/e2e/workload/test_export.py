@@ -6,6 +6,7 @@ import signal
 import unittest
 from typing import Any, Dict
 
+from ..support.postgres import SUPERUSER, superuser_url
 from ..support.replication import Server
 from ..support.site import Site, syzygy
 from ..support.usage import StatisticsTest, url_of
@@ -45,7 +46,7 @@ class Export(StatisticsTest):
 
     def test_no_secret_reaches_the_file_and_queries_stay_preparable(self) -> None:
         site = self.shop()
-        client = self.client(site.database)
+        client = self.client(superuser_url(site.database))
         for statement in QUERIES + OTHERS:
             client.execute(statement)
         recorded = client.execute("SELECT count(*) FROM pg_stat_statements WHERE strpos(query, 'hunter') > 0").fetchall()[0][0]
@@ -89,9 +90,9 @@ class Export(StatisticsTest):
         self.addCleanup(server.close)
         site = Site(self.daemon, server)
         self.addCleanup(site.close)
-        admin = self.client(site.database)
+        admin = self.client(superuser_url(site.database))
         admin.execute('CREATE ROLE "Monitor" LOGIN; ALTER ROLE "Monitor" SET default_transaction_read_only = on')
-        for role, expected in (("postgres", 2), ("Monitor", 1)):
+        for role, expected in ((SUPERUSER, 2), ("Monitor", 1)):
             ended = syzygy("workload", "export", "--database", url_of(site, server, role))
             self.assertEqual((66, ""), (ended.code, ended.out))
             commands = re.findall(r": ((?:ALTER|CREATE|GRANT) .*;)$", ended.err, re.MULTILINE)
@@ -99,7 +100,7 @@ class Export(StatisticsTest):
             for command in commands:
                 admin.execute(command)
             server.restart(signal.SIGINT)
-            admin = self.client(site.database)
+            admin = self.client(superuser_url(site.database))
         self.assertEqual("auto_explain, pg_stat_statements", server.value("SHOW shared_preload_libraries"))
         self.assertIsNone(self.export("--database", url_of(site, server, "Monitor"))["applied"])
         self.assertEqual([(None,)], admin.execute("SELECT to_regnamespace('syzygy')").fetchall())

@@ -3,6 +3,7 @@
 import re
 import unittest
 
+from ..support.postgres import administer
 from ..support.processes import wait_until
 from ..support.site import syzygy
 from ..support.usage import StatisticsTest, url_of
@@ -31,7 +32,7 @@ class OutdatedTexts(StatisticsTest):
     def verify(self, site, *flags):
         with open(site.path("workload.json"), "w", encoding="utf-8") as file:
             file.write(syzygy("workload", "export", "--database", site.database).out)
-        return syzygy("verify", "--dir", site.dir, "--workload", file.name, "--scratch", url_of(site, self.server), *flags)
+        return syzygy("verify", "--dir", site.dir, "--workload", file.name, "--scratch", self.server.scratch_url, *flags)
 
     def test_a_drop_is_held_after_a_successor_took_the_name(self):
         for swap, call, drop in (
@@ -58,7 +59,7 @@ class OutdatedTexts(StatisticsTest):
             run = site.start(*site.migrate("eu-west", "--unused-for", "3s", quorum=1), name="run")
             wait_until("it advises a reset, or knows the entry's age", lambda: RESET.search(run.output()) or not run.running())
             if advice := RESET.search(run.output()):
-                self.client(site.database).execute(advice[0])
+                administer(site.database, advice[0])
             self.assertEqual(0, run.wait(), run.output())
 
     def test_verify_checks_a_statement_under_todays_names(self):
@@ -71,7 +72,7 @@ class OutdatedTexts(StatisticsTest):
     def test_a_corrected_query_passes_after_the_printed_reset(self):
         site, application = self.after("SELECT total FROM orders JOIN customers USING (id)", "SELECT 1;")
         site.write(m0003_total="ALTER TABLE customers ADD total int;")
-        self.client(site.database).execute(RESET.search(self.verify(site).out)[0])
+        administer(site.database, RESET.search(self.verify(site).out)[0])
         self.client(application).execute("SELECT orders.total FROM orders JOIN customers USING (id)")
         ended = self.verify(site)
         self.assertEqual(0, ended.code, ended.out + ended.err)
@@ -85,7 +86,7 @@ class OutdatedTexts(StatisticsTest):
         ended = self.verify(site)
         self.assertEqual(2, ended.code, ended.out + ended.err)
         self.assertEqual(0, self.verify(site, *ended.err.split()[-2:]).code)
-        self.client(site.database).execute(RESET.search(ended.err)[0])
+        administer(site.database, RESET.search(ended.err)[0])
         self.assertEqual(0, self.verify(site).code)
 
 

@@ -10,6 +10,7 @@ from typing import Any, Callable, List, Optional
 
 import psycopg
 
+from ..support.postgres import OWNER, administer, superuser_url
 from ..support.processes import BOUND, SLOWNESS, Process, wait_until
 from ..support.replication import Server
 from ..support.site import Site, syzygy
@@ -149,7 +150,7 @@ class UnusedFor(StatisticsTest):
 
     def test_a_reset_or_a_vanished_entry_is_unknown(self) -> None:
         site = self.dropping()
-        admin = self.client(site.database)
+        admin = self.client(superuser_url(site.database))
         run = self.start(site, "1h")
         self.says(run, "were reset", lambda: admin.execute("SELECT pg_stat_statements_reset()"))
         self.assertIn("the usage of column orders.note is unknown", run.output())
@@ -171,7 +172,8 @@ class UnusedFor(StatisticsTest):
         self.addCleanup(site.close)
         site.write(m0001_drop="DROP TABLE orders;")
         admin = self.client(site.database)
-        admin.execute("CREATE EXTENSION pg_stat_statements; CREATE TABLE orders ()")
+        administer(site.database, f"CREATE EXTENSION pg_stat_statements; GRANT pg_read_all_stats TO {OWNER}")
+        admin.execute("CREATE TABLE orders ()")
         flood = ";".join("SELECT " + "1, " * number + "1" for number in range(150))
         self.says(self.start(site, "1h"), "raise pg_stat_statements.max", lambda: admin.execute(flood))
 
@@ -184,7 +186,7 @@ class UnusedFor(StatisticsTest):
             run = self.start(site, "1h")
             self.says(run, "called under an outdated text: SELECT note FROM orders")
             run.stop(signal.SIGTERM)
-            admin.execute(re.findall(r"superuser: (.*;)", run.output())[0])
+            administer(site.database, re.findall(r"superuser: (.*;)", run.output())[0])
             self.says(self.start(site, "1h"), "SELECT remark FROM orders")
 
     def test_replicas_must_be_named_readable_and_quiet(self) -> None:
@@ -273,7 +275,7 @@ class UnusedFor(StatisticsTest):
             ended = syzygy(*arguments, "--unused-for", SHORT)
             self.assertEqual(2, ended.code, ended.err)
             self.assertIn("--unused-for", ended.err)
-        self.client(site.database).execute("DROP EXTENSION pg_stat_statements")
+        administer(site.database, "DROP EXTENSION pg_stat_statements")
         run = self.start(site, SHORT)
         self.assertEqual(66, run.wait())
         self.assertIn("CREATE EXTENSION pg_stat_statements;", run.output())

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from ...support.postgres import Postgres
+from ...support.postgres import SUPERUSER, Postgres
 from ...support.processes import ScratchDirectory
 from ..cases import Migrator
 from ..compare import schema_differences
@@ -22,7 +22,7 @@ from .applications import Code
 from .branches import Branches
 from .exemptions import Exemptions
 
-_MIGRATOR = Migrator("postgres", "UTC", "ISO, MDY")
+_MIGRATOR = Migrator(SUPERUSER, "UTC", "ISO, MDY")
 _STATEMENTS_OF_EACH_RELEASE = 15
 # The applications name their keys, which a sequence must not reach.
 _SKIP_GENERATED_KEYS = """
