@@ -44,7 +44,8 @@ PostgresServer& server() {
 // The tables of the examples, filled, as a template: each example that commits something gets a copy of its own.
 const std::string& tables() {
   static const std::string name = [] {
-    server().sql("postgres", "CREATE ROLE clerk");
+    // The examples include statements that only a superuser may run.
+    server().administer("postgres", "ALTER ROLE postgres SUPERUSER; CREATE ROLE clerk");
     server().sql("postgres", "CREATE TABLESPACE fast LOCATION ''");
     std::string made = server().create_database("hazards");
     server().sql(made, "CREATE ACCESS METHOD heap2 TYPE TABLE HANDLER heap_tableam_handler");

@@ -215,15 +215,16 @@ TEST_F(PostgresStoreInside, ASchemaThatIsNamedIsMeant) {
 TEST_F(PostgresStoreTest, ADaemonOfAnotherRoleIsSeen) {
   const std::string role = backend_.schema() + "_ops";
   const auto store = opened(url());
-  say("create role " + role + " login; grant usage on schema " + backend_.schema() + " to " + role +
-      "; grant all on all tables in schema " + backend_.schema() + " to " + role);
+  server().administer(database(), "create role " + role + " login; grant usage on schema " + backend_.schema() +
+                                      " to " + role + "; grant all on all tables in schema " + backend_.schema() +
+                                      " to " + role);
   const auto seen_by_ops = [&] {
     const auto ops = opened(server().url(database(), role) + "?schema=" + backend_.schema());
     return ops->others().value();
   };
   ASSERT_EQ(seen_by_ops().size(), 1U);
   EXPECT_THAT(seen_by_ops().front(), HasSubstr("GRANT pg_read_all_stats TO " + role));
-  say("grant pg_read_all_stats to " + role);
+  server().administer(database(), "grant pg_read_all_stats to " + role);
   EXPECT_THAT(seen_by_ops(), ::testing::ElementsAre("a syzygyd on 127.0.0.1"));
 }
 
@@ -443,7 +444,7 @@ TEST_F(PostgresStoreTest, NoPasswordIsEverSaid) {
 TEST_F(PostgresStoreTest, ARoleWithoutTheRightsIsToldWhich) {
   const auto store = opened(url());
   const std::string role = "poor_" + backend_.schema();
-  say("create role " + role + " login");
+  server().administer(database(), "create role " + role + " login");
   const std::string poor = server().url(database(), role) + "?schema=";
   for (const std::string& schema : {backend_.schema(), backend_.schema() + "_new"}) {
     const auto refused = open(poor + schema);
@@ -458,8 +459,8 @@ TEST_F(PostgresStoreTest, ARoleWithoutTheRightsIsToldWhich) {
   const auto granted = opened(poor + backend_.schema());
   ASSERT_TRUE(granted);
   commit_one(*granted, {.key = "a", .history = {{1, "x"}}});
-  say("drop owned by " + role);
-  say("drop role " + role);
+  server().administer(database(), "drop owned by " + role);
+  server().administer(database(), "drop role " + role);
 }
 
 TEST_F(PostgresStoreTest, AFullDiskStoresNothingAndSaysSo) {
@@ -572,8 +573,8 @@ TEST_F(PostgresServerTest, AServerThatTakesNoWritesIsSaidToBeReadOnly) {
   const auto store = opened(url());
   const store::Version version = commit_one(*store, {.key = "a", .bytes = "1"});
   const auto read_only = [&](const char* value) {
-    server_.sql("postgres", std::string("alter system set default_transaction_read_only = ") + value);
-    server_.sql("postgres", "select pg_reload_conf()");
+    server_.administer("postgres", std::string("alter system set default_transaction_read_only = ") + value);
+    server_.administer("postgres", "select pg_reload_conf()");
   };
   EXPECT_EQ(store->refuses_writes(), "");
   read_only("on");
@@ -597,18 +598,19 @@ TEST_F(PostgresServerTest, AServerThatTakesNoWritesIsSaidToBeReadOnly) {
   ASSERT_FALSE(starts);
   EXPECT_EQ(starts.error().code, ErrorCode::kUnavailable);
   EXPECT_THAT(starts.error().message, HasSubstr("must be writable"));
-  server_.sql("postgres", "alter system reset default_transaction_read_only");
-  server_.sql("postgres", "select pg_reload_conf()");
+  server_.administer("postgres", "alter system reset default_transaction_read_only");
+  server_.administer("postgres", "select pg_reload_conf()");
   EXPECT_TRUE(eventually([&] { return increment(*store, "counter").has_value(); }));
   EXPECT_EQ(store->refuses_writes(), "");
 }
 
 TEST_F(PostgresServerTest, AFailoverLosesNothingThatASynchronousStandbyHas) {
   const auto standby = server_.make_standby();
-  server_.sql("postgres", "alter system set synchronous_standby_names = '*'");
-  server_.sql("postgres", "select pg_reload_conf()");
-  ASSERT_TRUE(
-      eventually([&] { return server_.value("postgres", "select sync_state from pg_stat_replication") == "sync"; }));
+  server_.administer("postgres", "alter system set synchronous_standby_names = '*'");
+  server_.administer("postgres", "select pg_reload_conf()");
+  ASSERT_TRUE(eventually([&] {
+    return !server_.administer("postgres", "select 1 from pg_stat_replication where sync_state = 'sync'").empty();
+  }));
   const auto port = [](const PostgresServer& server) { return std::to_string(server.port()); };
   const std::string both =
       "postgresql://postgres@127.0.0.1:" + port(*standby) + ",127.0.0.1:" + port(server_) + "/postgres?timeout=10";
@@ -627,9 +629,9 @@ TEST_F(PostgresServerTest, AFailoverLosesNothingThatASynchronousStandbyHas) {
   const auto between = store->load("counter");
   ASSERT_FALSE(between);
   EXPECT_EQ(between.error().code, ErrorCode::kUnavailable);
-  standby->sql("postgres", "select pg_promote()");
-  standby->sql("postgres", "alter system set synchronous_standby_names = ''");
-  standby->sql("postgres", "select pg_reload_conf()");
+  standby->administer("postgres", "select pg_promote()");
+  standby->administer("postgres", "alter system set synchronous_standby_names = ''");
+  standby->administer("postgres", "select pg_reload_conf()");
   ASSERT_TRUE(eventually([&] { return store->load("counter").has_value(); }));
   EXPECT_EQ(bytes_of(*store, "counter"), "20");
   EXPECT_EQ(store->epoch(), epoch);

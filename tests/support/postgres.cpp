@@ -90,6 +90,17 @@ bool answers(pid_t pid, const std::string& url, const std::filesystem::path& pid
   return true;
 }
 
+PostgresServer::Rows query(const std::string& url, const std::string& text) {
+  pqxx::connection connection(url);
+  pqxx::nontransaction session(connection);
+  PostgresServer::Rows rows;
+  for (const auto& line : session.exec(text)) {
+    rows.emplace_back();
+    for (const auto& field : line) rows.back().emplace_back(field.is_null() ? "" : field.c_str());
+  }
+  return rows;
+}
+
 }  // namespace
 
 int free_port() {
@@ -152,7 +163,7 @@ PostgresServer::PostgresServer(const std::vector<std::string>& settings)
     : directory_(make_directory()), settings_(settings) {
   const auto log = directory_ / "log";
   const auto data = directory_ / "data";
-  const pid_t initdb = start_server({programs() / "initdb", "-D", data, "-U", "postgres", "--no-sync", "-A", "trust",
+  const pid_t initdb = start_server({programs() / "initdb", "-D", data, "-U", kSuperuser, "--no-sync", "-A", "trust",
                                      "-E", "UTF8", "--locale=C", "--no-instructions"},
                                     log);
   if (wait_for(initdb) != 0) throw std::runtime_error("initdb failed:\n" + contents(log));
@@ -160,14 +171,16 @@ PostgresServer::PostgresServer(const std::vector<std::string>& settings)
              "host all secretive all scram-sha-256\nlocal all all trust\nhost all all all trust\n"
              "host replication all all trust\n");
   start();
-  sql("postgres", "create role secretive login superuser password 'hidden words'");
+  administer("postgres",
+             "create role postgres login createdb; alter database postgres owner to postgres; "
+             "create role secretive login password 'hidden words' in role postgres");
 }
 
 PostgresServer::PostgresServer(const PostgresServer& primary, const std::vector<std::string>& settings)
     : directory_(make_directory()), settings_(settings) {
   const auto log = directory_ / "log";
   const pid_t copy =
-      start_server({programs() / "pg_basebackup", "-D", directory_ / "data", "-d", primary.url("postgres"),
+      start_server({programs() / "pg_basebackup", "-D", directory_ / "data", "-d", primary.url("postgres", kSuperuser),
                     "--write-recovery-conf", "--checkpoint=fast", "--no-sync", "--wal-method=stream"},
                    log);
   if (wait_for(copy) != 0) throw std::runtime_error("pg_basebackup failed:\n" + contents(log));
@@ -196,15 +209,14 @@ void PostgresServer::start() {
                                          "full_page_writes=off",
                                          "shared_buffers=32MB",
                                          "dynamic_shared_memory_type=mmap",  // in its directory: gone with it
-                                         "max_connections=200",
-                                         "autovacuum=off"};
+                                         "max_connections=200"};
     settings.insert(settings.end(), settings_.begin(), settings_.end());
     for (const std::string& setting : settings) {
       argv.emplace_back("-c");
       argv.push_back(setting);
     }
     pid_ = start_server(argv, log);
-    if (answers(pid_, url("postgres"), directory_ / "data" / "postmaster.pid")) return;
+    if (answers(pid_, url("postgres", kSuperuser), directory_ / "data" / "postmaster.pid")) return;
     pid_ = -1;
   }
   throw std::runtime_error("PostgreSQL does not start:\n" + contents(log));
@@ -256,14 +268,11 @@ std::string PostgresServer::create_database(const std::string& prefix) {
 }
 
 PostgresServer::Rows PostgresServer::sql(const std::string& database, const std::string& text) const {
-  pqxx::connection connection(url(database));
-  pqxx::nontransaction session(connection);
-  Rows rows;
-  for (const auto& line : session.exec(text)) {
-    rows.emplace_back();
-    for (const auto& field : line) rows.back().emplace_back(field.is_null() ? "" : field.c_str());
-  }
-  return rows;
+  return query(url(database), text);
+}
+
+PostgresServer::Rows PostgresServer::administer(const std::string& database, const std::string& text) const {
+  return query(url(database, kSuperuser), text);
 }
 
 std::string PostgresServer::value(const std::string& database, const std::string& text) const {

@@ -6,6 +6,9 @@
 // As root the programs run as the user postgres, which PostgreSQL demands. They die with this process, also when it is
 // killed. Start them on a thread that lives as long as they shall. A failure to start throws std::runtime_error with
 // the server's own log.
+//
+// As on a managed service, autovacuum runs, and the role `postgres` owns every database but is no superuser. Only
+// administer() and a URL for kSuperuser have more privileges.
 #pragma once
 
 #include <sys/types.h>
@@ -27,6 +30,9 @@ class PostgresServer {
  public:
   using Rows = std::vector<std::vector<std::string>>;
 
+  static constexpr const char* kOwner = "postgres";
+  static constexpr const char* kSuperuser = "cluster_admin";
+
   // `settings`: "max_connections=200" and the like, besides what makes a test server fast.
   explicit PostgresServer(const std::vector<std::string>& settings = {});
   ~PostgresServer();
@@ -37,7 +43,7 @@ class PostgresServer {
   static PostgresServer& shared();
 
   [[nodiscard]] int port() const { return port_; }
-  [[nodiscard]] std::string url(const std::string& database, const std::string& user = "postgres") const;
+  [[nodiscard]] std::string url(const std::string& database, const std::string& user = kOwner) const;
   [[nodiscard]] std::string socket_url(const std::string& database) const;
   [[nodiscard]] const std::filesystem::path& directory() const { return directory_; }
 
@@ -46,6 +52,8 @@ class PostgresServer {
   // Runs SQL on a connection of its own (several statements: the last one's rows; NULL reads as ""). Throws what the
   // database says.
   Rows sql(const std::string& database, const std::string& text) const;
+  // The same as the superuser, who then owns what the SQL creates.
+  Rows administer(const std::string& database, const std::string& text) const;
   // The first field of the first row; "" where there is none.
   std::string value(const std::string& database, const std::string& text) const;
 
@@ -55,8 +63,8 @@ class PostgresServer {
   // SIGSTOP and SIGCONT to all of its processes: it takes connections (the kernel does), and answers nothing.
   void freeze() const;
   void thaw() const;
-  // A new server that follows this one as a hot standby, on a port of its own; sql("... select pg_promote()") makes it
-  // the primary.
+  // A new server that follows this one as a hot standby, on a port of its own. It becomes the primary when the
+  // superuser calls pg_promote().
   [[nodiscard]] std::unique_ptr<PostgresServer> make_standby() const;
 
   // Directory of initdb, postgres and psql: the newest version that is installed.

@@ -83,6 +83,8 @@ migration::Analysis analysis_of(std::string_view sql) { return analyze_statement
 class EffectsOracle : public testing::Test {
  protected:
   void SetUp() override {
+    // Every kind of statement is tried, including those that only a superuser may run.
+    server_.administer("postgres", "ALTER ROLE postgres SUPERUSER");
     server_.sql("postgres", kOracleSchema);
     const auto statements = migration::split_statements(migration::Dialect::kPostgres, kOracleSchema, "");
     for (const auto& statement : statements.value()) schema_.apply(analysis_of(statement.text));

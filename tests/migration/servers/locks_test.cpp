@@ -186,8 +186,9 @@ TEST_F(Locks, APreparedTransactionIsNamed) {
 
 TEST_F(Locks, WhereLocksCannotBeSeenItAsksAsItComes) {
   const std::string role = "blind_" + database_;
-  sql("create role " + role + " login; grant all on database " + database_ + " to " + role +
-      "; create table a (id int); alter table a owner to " + role + "; revoke select on pg_locks from public");
+  server().administer(database_, "create role " + role + " login role postgres; grant all on database " + database_ +
+                                     " to " + role + "; create table a (id int); alter table a owner to " + role +
+                                     "; revoke select on pg_locks from public");
   auto target = prepared(server().url(database_, role));
   claimed(*target, run_info(1));
   Somebody report(server(), database_, "begin; select from a; select pg_sleep(600)");

@@ -28,6 +28,8 @@ class Postgres : public testing::Test {
  protected:
   static PostgresServer& server() { return PostgresServer::shared(); }
   std::string value(const std::string& sql) const { return server().value(database_, sql); }
+  void administer(const std::string& sql) const { server().administer(database_, sql); }
+  [[nodiscard]] std::string superuser_url() const { return server().url(database_, PostgresServer::kSuperuser); }
   [[nodiscard]] std::string through(int port) const {
     return "postgresql://postgres@127.0.0.1:" + std::to_string(port) + "/" + database_;
   }
@@ -61,8 +63,8 @@ class Postgres : public testing::Test {
   // Ends all other sessions of this database, and waits for their end.
   void terminate_others() const {
     value(
-        "select pg_terminate_backend(pid, 30000) from pg_stat_activity where datname = current_database() and pid <> "
-        "pg_backend_pid()");
+        "select pg_terminate_backend(pid, 30000) from pg_stat_activity where datname = current_database() and "
+        "usename = current_user and pid <> pg_backend_pid()");
   }
   static void terminate(int pid) {
     server().sql("postgres", "select pg_terminate_backend(" + std::to_string(pid) + ")");
@@ -144,8 +146,8 @@ TEST_F(Postgres, ARoleThatMayOnlyReadReadsACopyAsOne) {
   }
   const std::string copy = database_ + "_read";
   server().sql("postgres", "create database " + copy + " template " + database_);
-  server().sql(copy, "create role " + copy + " login; grant usage on schema syzygy to " + copy +
-                         "; grant select on all tables in schema syzygy to " + copy);
+  server().administer(copy, "create role " + copy + " login; grant usage on schema syzygy to " + copy +
+                                "; grant select on all tables in schema syzygy to " + copy);
   auto target = opened(server().url(copy, copy));
   EXPECT_TRUE(target->prepare());
   EXPECT_TRUE(snapshot(*target).prepared);
@@ -170,7 +172,7 @@ TEST_F(Postgres, TheStoreOfADaemonMayHaveTakenTheSchema) {
 
 TEST_F(Postgres, AServerThatKeepsItsIdentityToItselfStillNamesTheDatabase) {
   const std::string role = database_ + "_kept_out";
-  value("revoke execute on function pg_control_system() from public; create role " + role + " login");
+  administer("revoke execute on function pg_control_system() from public; create role " + role + " login");
   history::Snapshot seen;
   seen.id = "minted";
   const auto identity = opened(server().url(database_, role))->identity(seen);
@@ -258,7 +260,7 @@ TEST_F(Postgres, ARoleThatMayOnlyReadCanPeek) {
   claimed(*owner, run_info(1));
   ASSERT_EQ(text(apply(*owner, run_info(1), planned("0001", "create table a (id int)"))), "applied");
   const std::string role = database_ + "_reader";
-  value("create role " + role + " login");
+  administer("create role " + role + " login");
   const std::string reader_url = server().url(database_, role);
   // Without any right it is told which one is missing.
   const auto refused = opened(reader_url)->snapshot();
@@ -278,7 +280,7 @@ TEST_F(Postgres, ARoleThatMayOnlyReadCanPeek) {
 
 TEST_F(Postgres, ARoleThatMayNotCreateIsToldSo) {
   const std::string role = database_ + "_poor";
-  value("create role " + role + " login");
+  administer("create role " + role + " login");
   auto target = opened(server().url(database_, role));
   EXPECT_FALSE(snapshot(*target).prepared);
   const auto done = target->prepare();
@@ -311,8 +313,8 @@ TEST_F(Postgres, ARoleThatMayNotCreateIsToldSo) {
 TEST_F(Postgres, DoctorNamesMissingRightsOnAFenceThatStands) {
   prepared(url_);
   const std::string role = database_ + "_guest";
-  value("create role " + role + " login; grant usage on schema syzygy to " + role +
-        "; grant select on all tables in schema syzygy to " + role);
+  administer("create role " + role + " login; grant usage on schema syzygy to " + role +
+             "; grant select on all tables in schema syzygy to " + role);
   auto target = opened(server().url(database_, role));
   const auto findings = target->diagnose();
   const auto rights = std::ranges::find(findings, "rights on the fence", &db::Finding::name);
@@ -635,7 +637,8 @@ TEST_F(Postgres, WhatAMigrationSetsForItsSessionEndsWithIt) {
   auto target = prepared(url_);
   const history::RunInfo run = run_info(1);
   claimed(*target, run);
-  value("create role " + database_ + "_role; grant create, usage on schema public to " + database_ + "_role");
+  administer("create role " + database_ + "_role role postgres; grant create, usage on schema public to " + database_ +
+             "_role");
   // Without rights on our tables, without a search path, and with a timeout: our own writes must not mind. They take
   // longer here than that timeout, and what takes it back, which it still holds for, does not.
   value(
@@ -981,7 +984,7 @@ TEST_F(Postgres, ALongStatementCausesNoLoginWithAPasswordThatHasExpired) {
   const history::RunInfo run = run_info(1);
   claimed(*target, run);
   Heard heard;
-  own.sql("postgres", "alter role secretive password 'other words'");
+  own.administer("postgres", "alter role secretive password 'other words'");
   std::ofstream(token) << "other words";
   std::stop_source stop;
   std::jthread stopper([&] {
@@ -1068,7 +1071,8 @@ TEST_F(Postgres, TheGuardRefusesStaleTokens) {
   auto target = prepared(url_);
   claimed(*target, run_info(4, "a"));
   EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kNone);
-  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", "why not"));
+  auto superuser = opened(superuser_url());
+  ASSERT_TRUE(superuser->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", "why not"));
   EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kReject);
   const auto with = [](const std::string& token, const std::string& bearer, const std::string& sql) {
     return "set syzygy.token = '" + token + "'; set syzygy.incarnation = '" + bearer + "'; " + sql;
@@ -1089,24 +1093,25 @@ TEST_F(Postgres, TheGuardRefusesStaleTokens) {
       std::exception);
   claimer.join();
   EXPECT_EQ(value("select count(*) from pg_tables where tablename in ('stale', 'early', 'late')"), "0");
-  EXPECT_TRUE(*target->remove_ddl_guard("ada", "enough"));
-  EXPECT_FALSE(*target->remove_ddl_guard("ada", "enough"));
+  EXPECT_TRUE(*superuser->remove_ddl_guard("ada", "enough"));
+  EXPECT_FALSE(*superuser->remove_ddl_guard("ada", "enough"));
   EXPECT_NO_THROW(value(with("1", "z", "create table stale (id int)")));
   EXPECT_EQ(target->audit()->size(), 2U);
 }
 
 TEST_F(Postgres, TheGuardMayRequireATokenAndLetsOurOwnStepsPass) {
   auto target = prepared(url_);
-  server().sql("postgres", "create role listed login");
+  administer("create role listed login");
   server().sql(database_, "grant all on schema public to listed");
-  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kRequire, {"listed", "o'hara\\"}, true}, "ada", ""));
+  auto superuser = opened(superuser_url());
+  ASSERT_TRUE(superuser->install_ddl_guard({db::DdlGuard::Mode::kRequire, {"listed", "o'hara\\"}, true}, "ada", ""));
   const auto guard = target->ddl_guard();
   ASSERT_TRUE(guard);
   EXPECT_EQ(guard->mode, db::DdlGuard::Mode::kRequire);
   EXPECT_EQ(guard->roles, (std::vector<std::string>{"listed", "o'hara\\"}));
   EXPECT_THROW(value("create table nobody (id int)"), std::exception);
   EXPECT_NO_THROW(value("set syzygy.reason = 'by hand'; create table by_hand (id int)"));
-  EXPECT_NO_THROW(value("set session authorization listed; create table listed (id int)"));
+  EXPECT_NO_THROW(administer("set session authorization listed; create table listed (id int)"));
 
   const history::RunInfo run = run_info(1);
   claimed(*target, run);
@@ -1119,25 +1124,21 @@ TEST_F(Postgres, TheGuardMayRequireATokenAndLetsOurOwnStepsPass) {
       "set syzygy.reason = 'x'; alter table syzygy.fence drop column target; alter table syzygy.fence add column "
       "coordination text; update syzygy.meta set version = 1");
   EXPECT_TRUE(opened(url_)->prepare());
-  ASSERT_TRUE(target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", ""));
+  ASSERT_TRUE(superuser->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", ""));
   EXPECT_NO_THROW(value("create table anybody (id int)"));
 }
 
 TEST_F(Postgres, TheGuardNeedsASuperuserAndSaysSo) {
-  prepared(url_);
-  server().sql("postgres", "create role plain login");
-  server().sql(database_,
-               "grant usage, create on schema syzygy to plain; grant all on all tables in schema syzygy to plain");
-  auto target = opened(server().url(database_, "plain"));
+  auto target = prepared(url_);
   const auto done = target->install_ddl_guard({db::DdlGuard::Mode::kReject, {}, true}, "ada", "");
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().reason, "GUARD_NEEDS_SUPERUSER");
   EXPECT_TRUE(done.error().message.contains("--print")) << done.error().message;
   const auto script = target->ddl_guard_script({db::DdlGuard::Mode::kRequire, {}, true});
   ASSERT_TRUE(script);
-  server().sql(database_, "begin; " + *script + "commit");
+  administer("begin; " + *script + "commit");
   EXPECT_EQ(target->ddl_guard()->mode, db::DdlGuard::Mode::kRequire);
-  server().sql(database_, "alter event trigger syzygy_guard disable");
+  administer("alter event trigger syzygy_guard disable");
   EXPECT_FALSE(target->ddl_guard()->enabled);
 }
 
