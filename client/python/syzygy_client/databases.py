@@ -390,7 +390,7 @@ class Postgres(Database):
             self.connection.ops.quote_name(self.schema),
         )
         if not self.execute("select 1 from pg_catalog.pg_namespace where nspname = %s", [self.schema]):
-            return f". The database's owner can run: CREATE SCHEMA {schema} AUTHORIZATION {role}"
+            return f". The database's owner can run: CREATE SCHEMA {schema}; GRANT USAGE, CREATE ON SCHEMA {schema} TO {role}"
         return (
             f". The schema's owner can run: GRANT USAGE ON SCHEMA {schema} TO {role}; "
             f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {schema} TO {role}"
