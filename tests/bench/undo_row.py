@@ -13,7 +13,7 @@ from servers import Postgres, Process
 
 BACKFILL = "-- syzygy:backfill\nUPDATE users SET fax = 'unknown' WHERE fax <> 'unknown';"
 # The goals.
-TIMES_PLAIN = 2
+TIMES_PLAIN = 3.5  # an empty trigger already costs 2.3
 LONGEST_WAIT = 25 * MS
 MEMORY = 100e6
 

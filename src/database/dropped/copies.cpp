@@ -23,7 +23,8 @@ from {copies} kept join pg_class c on c.oid = kept.oid where {application} in ('
 order by description -> 'copied_at', kept.oid)sql";
 
 constexpr const char* kDumpersQuery = R"sql(with /* syzygy */ tables as materialized (
-  select c.oid, c.relnamespace, c.relowner, c.relrowsecurity, c.relforcerowsecurity, n.nspname = 'syzygy_dropped' as is_copy
+  select c.oid, c.relnamespace, c.relowner, c.relrowsecurity, c.relforcerowsecurity,
+    n.nspname = 'syzygy_dropped' or c.oid in (select objoid from pg_description where description = 'syzygy:export 1') as is_copy
   from pg_class c join pg_namespace n on n.oid = c.relnamespace
   where c.relkind in ('r', 'p') and n.nspname !~ '^pg_' and n.nspname not in ('information_schema', 'syzygy', 'syzygy_target'))
 select r.rolname from pg_roles r cross join lateral (
@@ -32,6 +33,14 @@ select r.rolname from pg_roles r cross join lateral (
       and (not relrowsecurity or r.rolbypassrls or (pg_has_role(r.oid, relowner, 'usage') and not relforcerowsecurity))) one (may_dump)
   ) every (table_of_application, copy)
 where r.rolcanlogin and not r.rolsuper and table_of_application and not copy order by 1)sql";
+
+constexpr const char* kExportsQuery = R"sql(select /* syzygy */ objoid::regclass::text from pg_description
+where classoid = 'pg_class'::regclass and objsubid = 0 and description = 'syzygy:export 1' order by 1)sql";
+
+// See the journal in changes/queue.sql.
+constexpr const char* kLostJournalQuery = R"sql(select /* syzygy */ journal.oid from pg_class journal, pg_class log
+where journal.oid = to_regclass($1) and log.oid = to_regclass($2) and journal.relpersistence = 'u' and log.relpersistence = 'p'
+  and pg_relation_size(to_regclass($1)) = 0)sql";
 
 // The blocks of a restore use it without quotes.
 bool is_name_of_log(std::string_view name) {
@@ -50,11 +59,11 @@ db::Sql<void> replace_description(CopySession& session, const Copy& copy, const 
                   db::quoted_literal(copy.sql()), db::quoted_literal(kDescriptionPrefix), expression)));
 }
 
-Result<std::string> query_for_application(CopySession& session, std::string_view doing,
-                                          const std::vector<std::string>& statements) {
+Result<std::string> answer_to_request(CopySession& session, std::string_view doing, const std::string& request,
+                                      const std::vector<std::string>& statements) {
   std::string answer;
   const auto run_statements = [&]() -> db::Sql<void> {
-    SYZYGY_TRY(db::set_request(session.db(), db::request_of(session.options().application)));
+    SYZYGY_TRY(db::set_request(session.db(), request));
     for (const std::string& statement : statements) {
       const auto rows = SYZYGY_TRY(session.db().query(statement));
       if (!rows.empty()) answer = rows.front().front();
@@ -63,6 +72,19 @@ Result<std::string> query_for_application(CopySession& session, std::string_view
   };
   SYZYGY_TRY(session.write(doing, run_statements));
   return answer;
+}
+
+Result<std::vector<std::string>> first_column(CopySession& session, std::string_view doing, const std::string& query) {
+  const auto rows = SYZYGY_TRY(session.read(doing, query));
+  std::vector<std::string> values;
+  values.reserve(rows.size());
+  for (const db::Row& row : rows) values.push_back(row[0]);
+  return values;
+}
+
+Result<std::vector<std::string>> copies_in_use_on(const std::string& replica_url, const db::TargetOptions& options) {
+  auto replica = SYZYGY_TRY(CopySession::open(replica_url, options));
+  return first_column(replica, "read the locks", db::expanded_sql("copies in use"));
 }
 
 }  // namespace
@@ -98,22 +120,45 @@ Result<void> purge(CopySession& session, const Copy& copy) {
 
 Result<bool> has_expired_copies(CopySession& session) {
   const std::string query = "select /* syzygy */ exists " + db::expanded_sql("expired copies");
-  const auto answer = SYZYGY_TRY(query_for_application(session, "list the copies", {query}));
+  const auto answer =
+      SYZYGY_TRY(answer_to_request(session, "list the copies", db::request_of(session.options().application), {query}));
   return answer == "t";
 }
 
 Result<std::vector<std::string>> remove_expired_copies(CopySession& session) {
-  const auto answer = SYZYGY_TRY(query_for_application(
-      session, "remove the expired copies", {db::shared_block("remove expired copies"), db::kBlockResultQuery}));
+  boost::json::array in_use;
+  for (const std::string& url : session.options().replicas) {
+    auto held = copies_in_use_on(url, session.options());
+    if (!held) {
+      held.error().message =
+          "the expired copies stay until a later run, because a replica may be reading them: " + held.error().message;
+      return std::unexpected(std::move(held.error()));
+    }
+    for (const std::string& oid : *held) in_use.emplace_back(oid);
+  }
+  const boost::json::object request{{"application", session.options().application}, {"in_use", std::move(in_use)}};
+  const auto answer =
+      SYZYGY_TRY(answer_to_request(session, "remove the expired copies", boost::json::serialize(request),
+                                   {db::shared_block("remove expired copies"), db::kBlockResultQuery}));
   return boost::json::value_to<std::vector<std::string>>(boost::json::parse(answer));
 }
 
+Result<std::vector<std::string>> list_exports(CopySession& session) {
+  return first_column(session, "list the exported rows", kExportsQuery);
+}
+
 Result<std::vector<std::string>> roles_that_cannot_dump(CopySession& session) {
-  const auto rows = SYZYGY_TRY(session.read("read the privileges", kDumpersQuery));
-  std::vector<std::string> roles;
-  roles.reserve(rows.size());
-  for (const db::Row& row : rows) roles.push_back(row[0]);
-  return roles;
+  return first_column(session, "read the privileges", kDumpersQuery);
+}
+
+Result<void> require_journal(CopySession& session, const Copy& log) {
+  const auto lost = SYZYGY_TRY(session.read("read the journal", kLostJournalQuery, {staging_table(log), log.sql()}));
+  if (lost.empty()) return {};
+  return refusal("RESTORE_NEEDS_TABLE",
+                 "a crash or failover has emptied the unlogged list of the rows that an earlier restore returned. "
+                 "Another restore could bring back rows that were deleted since, or add rows twice. To get the old "
+                 "values as a table, add: --as changed_rows. To accept the risk instead, first run:\n  DROP TABLE " +
+                     staging_table(log) + ";");
 }
 
 db::Sql<void> hold_copy(CopySession& session, const Copy& copy) {

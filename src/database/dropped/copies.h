@@ -18,11 +18,17 @@ Result<void> purge(CopySession& session, const Copy& copy);
 
 // Of options.application, as far as this role owns them. There are none while one of its copies is being restored.
 Result<bool> has_expired_copies(CopySession& session);
-// Waits for no lock. Returns the names of the tables that it has removed.
+// Waits for no lock, and leaves a copy that one of options.replicas is reading. Fails if it cannot ask one of those.
+// Returns the names of the tables that it has removed.
 Result<std::vector<std::string>> remove_expired_copies(CopySession& session);
 
-// The login roles that can dump every table but a copy, so that their pg_dump fails.
+// The tables that `restore --as` has made of change logs, as SQL.
+Result<std::vector<std::string>> list_exports(CopySession& session);
+// The login roles that can dump every table but a copy or an export, so that their pg_dump fails.
 Result<std::vector<std::string>> roles_that_cannot_dump(CopySession& session);
+
+// Refuses if a crash has emptied the journal of this change log, but not the log.
+Result<void> require_journal(CopySession& session, const Copy& log);
 
 // ---- for a restore, inside CopySession::write()
 

@@ -256,12 +256,13 @@ class TableRestore {
                        join_text(copy_.columns, ", ", definition));
   }
 
-  // The function of a generated column may have gone. Row security keeps pg_read_all_data out.
+  // The function of a generated column may have gone. Row security keeps pg_read_all_data out, but also
+  // fails its dumps.
   db::Sql<void> create_staging() {
     const std::string staging = staging_table(copy_);
     const bool created = SYZYGY_TRY(session_.attempt({create_statement(true)}));
     if (!created) SYZYGY_TRY(session_.execute(create_statement(false)));
-    SYZYGY_TRY(session_.execute("alter table " + staging + " enable row level security"));
+    if (copy_.row_security) SYZYGY_TRY(session_.execute("alter table " + staging + " enable row level security"));
     return session_.execute(db::as_do_block(fmt::format(kRevokeBlock, db::quoted_literal(staging))));
   }
 
@@ -272,6 +273,7 @@ class TableRestore {
     Statements statements{"alter table " + staging + " set logged", "alter table " + staging + " set schema " + schema,
                           fmt::format("alter table {}.{} rename to {}", schema,
                                       db::quoted_identifier(staging_column(copy_)), db::quoted_identifier(name_))};
+    // Earlier versions enabled it for every restore that they began.
     if (!copy_.row_security) statements.push_back(alter + " disable row level security");
     if (copy_.forces_row_security) statements.push_back(alter + " force row level security");
     return statements;

@@ -9,6 +9,7 @@
 #include "base/duration.h"
 #include "base/join.h"
 #include "base/name.h"
+#include "base/shell.h"
 #include "dropped/copies.h"
 #include "migration/source/step_identity.h"
 #include "workflow/pending/migrations.h"
@@ -245,12 +246,16 @@ CopyFindings diagnose_copies(const Context& context) {
                               ""});
   }
   diagnose_states(config, *copies, found);
-  if (copies->empty()) return found;
+  const auto exports = dropped::list_exports(*session).value_or(std::vector<std::string>{});
+  if (copies->empty() && exports.empty()) return found;
   if (const auto roles = dropped::roles_that_cannot_dump(*session); roles && !roles->empty()) {
+    // A keeping trigger needs the functions of that schema, so a dump without the schema may not load.
+    std::string command = "pg_dump --exclude-table='syzygy_dropped.*'";
+    for (const std::string& table : exports) command += " --exclude-table=" + for_shell(escape_controls(table));
     found.cautions.push_back({"backups", true,
                               "pg_dump fails for these roles, which can read every table except a copy: " +
                                   escape_controls(join_text(*roles, ", ")),
-                              "pg_dump --exclude-schema=syzygy_dropped"});
+                              std::move(command)});
   }
   return found;
 }

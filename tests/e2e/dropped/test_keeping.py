@@ -235,7 +235,7 @@ class WhoMayRead(DroppedTest):
         self.migrate(POST + "ALTER TABLE users ENABLE ROW LEVEL SECURITY; CREATE TABLE other (id int);")
         self.migrate("DROP TABLE users;")
         self.assertEqual(self.readers(roles), [])
-        said = self.ends(0, self.run_cli("doctor", "--local"), "--exclude-schema=syzygy_dropped").out
+        said = self.ends(0, self.run_cli("doctor", "--local"), "--exclude-table='syzygy_dropped.*'").out
         self.assertIn(f"except a copy: {everything}, {later}", said)
 
 

@@ -13,7 +13,8 @@
 namespace syzygy::applier {
 namespace {
 
-constexpr int kRerunsMax = 2;  // of one transaction; after that, a table without a trigger is a gap
+constexpr int kRerunsMax = 2;             // of one transaction; after that, a table without a trigger is a gap
+constexpr Duration kTryPatience{30'000};  // the step itself may need none of these locks
 
 std::vector<db::ChangeGap> gaps_outside_transaction(const db::ChangeForecast& forecast, bool runs_code) {
   const std::string reason = "the step runs outside a transaction";
@@ -41,7 +42,8 @@ class GapNamingOperation final : public Operation {
 
 }  // namespace
 
-ChangeKeeper::ChangeKeeper(StepRunner& runner, Route route) : runner_(runner), route_(route) {
+ChangeKeeper::ChangeKeeper(StepRunner& runner, Route route)
+    : runner_(runner), route_(route), patience_left_(patience_within(kTryPatience, runner.session().options())) {
   watch_.refuses_gaps = options_.mode == db::KeepChanged::kRequire;
   watch_.is_batch = route == Route::kBatches;
 }
@@ -108,9 +110,12 @@ EarlyResult ChangeKeeper::arm(const std::vector<db::ChangedTable>& tables) {
   }
   if (armed_.empty()) return std::nullopt;
   if (const auto opened = open(); !opened) return continue_without_log(opened.error());
+  const db::Deadline deadline(patience_left_);
   for (const db::ChangedTable& table : armed_) {
     if (watch_.excused.contains(table.oid)) continue;
-    const auto added = triggers_.add(watch_.log, table, options_.fresh);
+    const Duration patience = watch_.refuses_gaps ? runner_.session().options().lock_patience : share_of(deadline);
+    const auto added = triggers_.add(watch_.log, table, options_.fresh, patience);
+    patience_left_ = deadline.left();
     if (added) continue;
     if (auto ended = interrupted_by(added.error())) return ended;
     watch_.excused[table.oid] = added.error().kind;  // a gap only if its rows do change
@@ -184,7 +189,8 @@ EarlyResult ChangeKeeper::recover(ApplyResult result) {
 
 // After a lost connection, the end of this run or the next one closes the log.
 void ChangeKeeper::finish(bool is_complete) {
-  if (!watch_.log.empty() && db_.connected()) triggers_.close(std::exchange(watch_.log, ""), is_complete);
+  if (watch_.log.empty() || !db_.connected()) return;
+  triggers_.close(std::exchange(watch_.log, ""), is_complete, RemovalDeadlines(runner_.session().options()));
 }
 
 StepFailed ChangeKeeper::refusal(const std::string& what) const {

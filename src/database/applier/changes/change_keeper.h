@@ -66,6 +66,7 @@ class ChangeKeeper {
   KeepingTriggers triggers_{runner_.session(), runner_.reporter(), context_.progress, context_.stop};
   db::ChangeWatch watch_;
   std::vector<db::ChangedTable> armed_;
+  Duration patience_left_;  // under "try", for all tables and attempts
   bool is_watching_ = false;
   bool drops_idle_triggers_ = false;
   int reruns_ = 0;

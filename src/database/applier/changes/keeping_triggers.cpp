@@ -11,10 +11,10 @@
 namespace syzygy::applier {
 namespace {
 
-// A trigger that stays does no harm, so its removal must not delay the deployment for long.
-constexpr Duration kIdleDropPatience{200};
-constexpr Duration kDropPatience{3'000};
-constexpr Duration kCleanupPatience{15'000};
+constexpr Duration kTablePatienceMin{200};
+constexpr Duration kDropPatience{3'000};  // a part of the next
+constexpr Duration kRemovalPatience{10'000};
+constexpr Duration kLogPatience{15'000};
 
 db::LockRequest lock_for_trigger(const db::ChangedTable& table, migration::LockMode mode) {
   migration::TableLock lock{.table = table.name, .mode = mode};
@@ -25,6 +25,16 @@ db::LockRequest lock_for_trigger(const db::ChangedTable& table, migration::LockM
 }
 
 }  // namespace
+
+Duration patience_within(Duration max, const db::TargetOptions& options) {
+  return options.lock_patience.count() == 0 ? max : std::min(max, options.lock_patience);
+}
+
+Duration share_of(const db::Deadline& deadline) { return std::max(deadline.left(), kTablePatienceMin); }
+
+RemovalDeadlines::RemovalDeadlines(const db::TargetOptions& options)
+    : drop(std::min(kDropPatience, patience_within(kRemovalPatience, options) / 2)),
+      disable(patience_within(kRemovalPatience, options)) {}
 
 std::string gap_text(const db::ChangeGap& gap) {
   return escape_controls(
@@ -37,15 +47,15 @@ std::string name_in_gaps(const db::ChangedTable& table) {
 }
 
 db::Sql<void> KeepingTriggers::add(const std::string& log, const db::ChangedTable& table,
-                                   const std::vector<db::FreshColumn>& fresh) {
+                                   const std::vector<db::FreshColumn>& fresh, Duration patience) {
   SYZYGY_TRY(transact([&] { return log_.prepare(log, table, fresh); }));
-  return with_locks(lock_for_trigger(table, migration::LockMode::kShareRowExclusive), session_.options().lock_patience,
+  return with_locks(lock_for_trigger(table, migration::LockMode::kShareRowExclusive), patience,
                     [&] { return log_.arm(log, table); });
 }
 
-void KeepingTriggers::close(const std::string& log, bool is_finished) {
+void KeepingTriggers::close(const std::string& log, bool is_finished, const RemovalDeadlines& deadlines) {
   if (const auto triggers = list(log)) {
-    for (const db::KeepingTrigger& trigger : *triggers) remove(trigger);
+    for (const db::KeepingTrigger& trigger : *triggers) remove(trigger, deadlines);
   }
   db::KeptChanges kept;
   const auto closed = transact([&]() -> db::Sql<void> {
@@ -66,10 +76,10 @@ void KeepingTriggers::close(const std::string& log, bool is_finished) {
     report(progress_, Progress::Kind::kWarning, "could not keep " + gap_text(gap));
 }
 
-void KeepingTriggers::remove(const db::KeepingTrigger& trigger) {
-  if (trigger.may_drop && drop(trigger, kDropPatience)) return;
+void KeepingTriggers::remove(const db::KeepingTrigger& trigger, const RemovalDeadlines& deadlines) {
+  if (trigger.may_drop && drop(trigger, share_of(deadlines.drop))) return;
   const auto disabled = with_locks(lock_for_trigger(trigger.table, migration::LockMode::kShareRowExclusive),
-                                   kCleanupPatience, [&] { return log_.disarm(trigger, false); });
+                                   share_of(deadlines.disable), [&] { return log_.disarm(trigger, false); });
   if (disabled) return;
   const bool is_busy = disabled.error().kind == db::SqlError::Kind::kLockTimeout;
   report(progress_, Progress::Kind::kWarning,
@@ -86,8 +96,9 @@ db::Sql<void> KeepingTriggers::drop(const db::KeepingTrigger& trigger, Duration 
 std::vector<db::KeepingTrigger> KeepingTriggers::idle() { return list("").value_or(std::vector<db::KeepingTrigger>{}); }
 
 void KeepingTriggers::drop_idle() {
+  const db::Deadline deadline(kDropPatience);
   for (const db::KeepingTrigger& trigger : idle()) {
-    if (trigger.may_drop) static_cast<void>(drop(trigger, kIdleDropPatience));
+    if (trigger.may_drop && !deadline.over()) static_cast<void>(drop(trigger, kTablePatienceMin));
   }
 }
 
@@ -98,7 +109,7 @@ db::Sql<std::vector<db::KeepingTrigger>> KeepingTriggers::list(const std::string
   return triggers;
 }
 
-db::Sql<void> KeepingTriggers::transact(const Work& work) { return with_locks({}, kCleanupPatience, work); }
+db::Sql<void> KeepingTriggers::transact(const Work& work) { return with_locks({}, kLogPatience, work); }
 
 db::Sql<void> KeepingTriggers::with_locks(db::LockRequest locks, Duration patience, const Work& work) {
   // The waiter reports on the statements of a step.
@@ -113,7 +124,11 @@ db::Sql<void> KeepingTriggers::with_locks(db::LockRequest locks, Duration patien
     if (auto free = waiter.wait_until_free(); !free) return std::unexpected(std::move(free.error().error));
     const auto began = db::Steady::now();
     auto done = db_.begin_write();
-    if (done && waiter.budget().count() == 0) done = db_.table_locking()->limit_lock_wait(patience);
+    const bool may_wait_longer = waiter.budget().count() == 0 || waiter.budget() > patience;
+    if (done && patience.count() > 0 && may_wait_longer) {
+      waiter.set_limit(patience);
+      done = db_.table_locking()->limit_lock_wait(patience);
+    }
     if (done) done = waiter.take_locks(0);
     if (done) done = work();
     SYZYGY_KILL_POINT("target_changes_before_commit");
@@ -139,6 +154,7 @@ void remove_keeping_triggers(const StepServices& services, const OnProgress& pro
   if (logs->empty()) return;
   const auto snapshot = services.reader.snapshot({});
   if (!snapshot) return;
+  const RemovalDeadlines deadlines(session.options());
   for (const db::OpenChangeLog& log : *logs) {
     const auto has_backfills = session.backfills().exists();
     const auto backfill = has_backfills.value_or(true) ? session.backfills().incomplete(log.step.id) : std::nullopt;
@@ -148,7 +164,7 @@ void remove_keeping_triggers(const StepServices& services, const OnProgress& pro
       report(progress, event);
     };
     KeepingTriggers(session, services.reporter, of_step, stop)
-        .close(log.name, !*backfill && history::is_done(*snapshot, log.step));
+        .close(log.name, !*backfill && history::is_done(*snapshot, log.step), deadlines);
   }
 }
 

@@ -11,8 +11,22 @@
 
 #include "applier/execution/runner.h"
 #include "db/change_log.h"
+#include "db/pacing.h"
 
 namespace syzygy::applier {
+
+// The smaller of `max` and --lock-patience.
+Duration patience_within(Duration max, const db::TargetOptions& options);
+// How long the next of the tables that share this deadline may be waited for. It is never too short for a free table.
+Duration share_of(const db::Deadline& deadline);
+
+// A trigger that stays does no harm, so all removals share these deadlines.
+struct RemovalDeadlines {
+  explicit RemovalDeadlines(const db::TargetOptions& options);
+
+  db::Deadline drop;
+  db::Deadline disable;
+};
 
 class KeepingTriggers {
  public:
@@ -23,19 +37,20 @@ class KeepingTriggers {
                   const std::stop_token& stop)
       : session_(session), reporter_(reporter), progress_(progress), stop_(stop) {}
 
-  // Waits for its lock as long as a step would.
-  db::Sql<void> add(const std::string& log, const db::ChangedTable& table, const std::vector<db::FreshColumn>& fresh);
+  // A `patience` of 0 has no end.
+  db::Sql<void> add(const std::string& log, const db::ChangedTable& table, const std::vector<db::FreshColumn>& fresh,
+                    Duration patience);
   // Removes the log's triggers, closes it, and reports what it has kept and missed. A failure is a warning.
-  void close(const std::string& log, bool is_finished);
+  void close(const std::string& log, bool is_finished, const RemovalDeadlines& deadlines);
   // Those that could only be disabled. Empty after an error.
   std::vector<db::KeepingTrigger> idle();
-  // Drops them, if that needs no wait.
+  // Drops those that need no wait, for a few seconds at most.
   void drop_idle();
   // A transaction that locks no table of the application.
   db::Sql<void> transact(const Work& work);
 
  private:
-  void remove(const db::KeepingTrigger& trigger);
+  void remove(const db::KeepingTrigger& trigger, const RemovalDeadlines& deadlines);
   db::Sql<void> drop(const db::KeepingTrigger& trigger, Duration patience);
   db::Sql<std::vector<db::KeepingTrigger>> list(const std::string& log);
   db::Sql<void> with_locks(db::LockRequest locks, Duration patience, const Work& work);

@@ -280,6 +280,9 @@ Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> 
                    "the rows cannot be put back, because the copy has been through a dump, which renumbers tables and "
                    "columns. To get the old values as a table, add: --as changed_rows");
   }
+  if (options.as.empty()) {
+    for (const Copy& log : logs) SYZYGY_TRY(require_journal(session, log));
+  }
   ChangeRestore run(session, std::move(logs), options);
   if (!options.as.empty()) return run.export_table();
   return options.dry_run ? run.forecast() : run.restore(on_batch);
