@@ -26,9 +26,10 @@ Result<std::optional<std::vector<migration::Migration>>> read_release(const Cont
   return std::unexpected(directory.error());
 }
 
-// Returns once the application may start. Sets how long the report of its end may delay this process's exit.
-Attempt<void> admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance,
-                             Duration& end_within) {
+// Returns once the application can be started, with a sentence that says why. Sets how long the report of its end may
+// delay this process's exit.
+Attempt<std::string> admit_instance(const Context& context, const RunArgs& args, InstanceReporter& instance,
+                                    Duration& end_within) {
   auto directory = SYZYGY_TRY(from_plan(read_release(context)));
   workflow::StartCheck check(context, args, instance.client(), std::move(directory));
   // This comes first, because even a brief report of an old release restarts the hold.
@@ -37,19 +38,21 @@ Attempt<void> admit_instance(const Context& context, const RunArgs& args, Instan
   instance.hurry(check.patience());
   if (check.is_confirmed()) end_within = kBriefFinalReportMax;
   Waker waker;
-  for (instance.step(); instance.permission().empty(); instance.step()) {
+  for (instance.step(); !instance.is_admitted(); instance.step()) {
     waker.wait(instance.due(), context.stop.fd());
     if (const int signal = context.stop.signal()) return workflow::exit_on(signal);
   }
-  return check.confirm(instance.was_reported());
+  SYZYGY_TRY(check.confirm(instance.was_reported()));
+  return instance.admission_text(check.is_overridden());
 }
 
-Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, bool& was_stopped) {
+Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, const std::string& admission,
+                  bool& was_stopped) {
   Waker changed;
   Supervisor application(changed);
   // From here on, signals go to the application. One that came earlier is seen only by this check.
   if (const int signal = context.stop.signal()) return kExitSignalBase + signal;
-  context.reporter.info(instance.permission());
+  context.reporter.info(admission);
   if (const int code = application.start(args.command)) {
     return exit_with(
         code, "cannot run " + escape_controls(args.command.front()) +
@@ -78,8 +81,8 @@ Exit run_command(const Context& context, const RunArgs& args) {
   const auto admitted = admit_instance(context, args, instance, end_within);
   bool was_stopped = false;
   // A failure is printed before the final report, which may take a while.
-  const int code = conclude(
-      context, admitted ? run_instance(context, args, instance, was_stopped) : std::unexpected(admitted.error()));
+  const int code = conclude(context, admitted ? run_instance(context, args, instance, *admitted, was_stopped)
+                                              : std::unexpected(admitted.error()));
   if (was_stopped || context.stop.signal() != 0) {
     // An instance that no daemon has accepted blocks nothing.
     end_within = instance.was_reported() ? kStoppedRunReportMax : std::min(end_within, kStoppedRunReportMax);

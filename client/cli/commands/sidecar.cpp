@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 
@@ -16,8 +17,19 @@ namespace syzygy::cli {
 namespace {
 
 constexpr Duration kProcessPoll{500};  // polling interval for the application's process
-// Outlasts a restart of the daemon, and ends before Kubernetes kills the pod at 30 s.
+// Outlasts a restart of the daemon, and leaves time for the warning before Kubernetes kills the pod at 30 s.
 constexpr Duration kStoppedSidecarReportMax{20'000};
+constexpr Duration kEndReportPause{500};
+
+// The kubelet sets this variable in every container, and kills the container when the pod's grace period is over.
+bool runs_under_kubelet() {
+  const char* const host = std::getenv("KUBERNETES_SERVICE_HOST");
+  return host != nullptr && *host != '\0';
+}
+
+void exit_on_next_signal() {
+  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) ::signal(signal, SIG_DFL);
+}
 
 class Sidecar {
  public:
@@ -33,11 +45,12 @@ class Sidecar {
     while (!over()) {
       if (watches() && BootClock::now() >= check_at_ && !check_process()) break;
       instance_.step();
-      if (!instance_.permission().empty()) allow_start();
+      if (instance_.is_admitted()) allow_start();
       rest();
     }
     if (!persists() && instance_.has_instance()) instance_.end(InstanceReporter::kFinalReportMax);
     if (persists()) instance_.end(kStoppedSidecarReportMax);  // also if the signal came during an earlier attempt
+    if (persists() && runs_under_kubelet()) report_end_until_killed();
     return kExitOk;
   }
 
@@ -46,6 +59,17 @@ class Sidecar {
 
   // Whether to wait out a restart of the daemon. An instance that no daemon has accepted blocks nothing.
   [[nodiscard]] bool persists() const { return context_.stop.signal() != 0 && instance_.was_reported(); }
+
+  // The instance file disappears with the pod, so no later process could make this report.
+  void report_end_until_killed() {
+    if (!instance_.can_retry_end()) return;
+    context_.reporter.info("retrying until the pod's grace period ends");
+    exit_on_next_signal();
+    while (instance_.can_retry_end()) {
+      waker_.wait(plus(BootClock::now(), kEndReportPause), -1);
+      instance_.end(InstanceReporter::kAttempt);
+    }
+  }
 
   Attempt<void> prepare() {
     if (const auto kept = instance_.prepare(); !kept) return exit_with(kept.error());
@@ -71,7 +95,7 @@ class Sidecar {
     seen_ = true;
     if (!std::exchange(waiting_for_exit_, true)) {
       context_.reporter.info("waiting for the application to exit (send a second signal to stop immediately)");
-      for (const int signal : {SIGINT, SIGTERM, SIGHUP}) ::signal(signal, SIG_DFL);
+      exit_on_next_signal();
     }
     return false;
   }
@@ -98,7 +122,7 @@ class Sidecar {
 
   void allow_start() {
     if (std::exchange(ready_, true)) return;
-    context_.reporter.info(instance_.permission());
+    context_.reporter.info(instance_.admission_text());
     if (args_.probe_port != 0) port_.open();
     if (args_.probe_file.empty()) return;
     const int file = ::open(args_.probe_file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);

@@ -68,6 +68,7 @@ bool InstanceReporter::report_end(Duration within) {
   v1::AttendRequest last = request();
   last.set_ended(true);
   Client* const daemon = client();
+  end_may_heal_ = false;
   if (daemon == nullptr) return false;
   // The client's pauses grow to seconds, so one call would miss a daemon that returns shortly before the limit.
   const BootTime now = BootClock::now();
@@ -75,7 +76,9 @@ bool InstanceReporter::report_end(Duration within) {
     const auto answer = daemon->attend(last, Bound{plus(now, within - kLastAttempts), nullptr});
     if (answer || !may_heal(answer.error())) return answer.has_value();
   }
-  return daemon->attend(last, Bound{plus(now, within), nullptr}).has_value();
+  const auto answer = daemon->attend(last, Bound{plus(now, within), nullptr});
+  end_may_heal_ = !answer && may_heal(answer.error());
+  return answer.has_value();
 }
 
 void InstanceReporter::end(Duration within) {
@@ -106,16 +109,34 @@ void InstanceReporter::end(Duration within) {
 
 void InstanceReporter::step(const StopSource* stop) {
   if (!instance_.empty() && BootClock::now() >= attend_at_) attend(stop != nullptr ? *stop : context_.stop);
-  if (permission_.empty() && BootClock::now() - last_response_at_ >= patience_) {
-    permit("the daemon has been unreachable for " + workflow::duration_text(patience_) +
-           ": the application may start anyway, and will be reported when the daemon is reachable");
+  if (!is_admitted() && BootClock::now() - last_response_at_ >= patience_) {
+    waited_ = patience_;
+    admit(Admission::kUnreachable);
   }
+}
+
+std::string InstanceReporter::admission_text(bool is_incompatible) const {
+  const bool approves = !is_incompatible && notice_.empty();
+  const std::string despite = "the application is not held back, despite the warning above";
+  std::string unreported = approves ? "the application may start anyway" : despite;
+  switch (admission_) {
+    case Admission::kReported:
+      return "release " + escape_controls(s_.release) + " of " + escape_controls(s_.target) + " in " +
+             escape_controls(s_.party) + ": reported, and " + (approves ? "the application may start" : despite);
+    case Admission::kUnreachable:
+      return "the daemon has been unreachable for " + workflow::duration_text(waited_) + ": " + unreported +
+             ", and will be reported when the daemon is reachable";
+    case Admission::kRejected:
+    case Admission::kWaiting:
+      break;
+  }
+  return unreported;
 }
 
 BootTime InstanceReporter::due() const {
   BootTime until = plus(BootClock::now(), kAttendDefault);
   if (!instance_.empty()) until = std::min(until, attend_at_);
-  return permission_.empty() ? std::min(until, plus(last_response_at_, patience_)) : until;
+  return is_admitted() ? until : std::min(until, plus(last_response_at_, patience_));
 }
 
 v1::AttendRequest InstanceReporter::request() const {
@@ -134,11 +155,10 @@ void InstanceReporter::attend(const StopSource& stop) {
   const BootTime now = BootClock::now();
   if (daemon == nullptr) {
     attend_at_ = plus(now, kRefusedAgain);
-    return permit("the application may start anyway");
+    return admit(Admission::kRejected);
   }
   BootTime until = plus(now, kAttempt);
-  if (permission_.empty())
-    until = std::min(until, std::max(plus(last_response_at_, patience_), plus(now, kAttemptMin)));
+  if (!is_admitted()) until = std::min(until, std::max(plus(last_response_at_, patience_), plus(now, kAttemptMin)));
   const bool stopping = context_.stop.signal() != 0 && &stop == &context_.stop;
   const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &stop});
   if (answer) {
@@ -156,7 +176,7 @@ void InstanceReporter::refused(const Error& error) {
   // A rejected report is repeated just as often, because it closes the release gate for only one presence lease.
   const double chance = std::uniform_real_distribution<double>(0, 1)(random_);
   attend_at_ = plus(BootClock::now(), backoff_.pause(chance, error.retry_after));
-  if (!passes) permit("the application may start anyway");
+  if (!passes) admit(Admission::kRejected);
 }
 
 void InstanceReporter::accepted(const v1::AttendResponse& answer) {
@@ -177,16 +197,15 @@ void InstanceReporter::accepted(const v1::AttendResponse& answer) {
     notice_ = answer.notice();
     if (!notice_.empty()) context_.reporter.info(escape_controls(notice_));
   }
-  if (answer.hold_back() && permission_.empty()) {
+  if (answer.hold_back() && !is_admitted()) {
     attend_at_ = std::min(attend_at_, plus(now, kAskedAgain));
     return;
   }
-  permit("release " + escape_controls(s_.release) + " of " + escape_controls(s_.target) + " in " +
-         escape_controls(s_.party) + ": reported, and the application may start");
+  admit(Admission::kReported);
 }
 
-void InstanceReporter::permit(std::string why) {
-  if (permission_.empty()) permission_ = std::move(why);
+void InstanceReporter::admit(Admission why) {
+  if (!is_admitted()) admission_ = why;
 }
 
 void InstanceReporter::keep() {

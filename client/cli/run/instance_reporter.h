@@ -5,6 +5,7 @@
 // thread.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <random>
 #include <string>
@@ -40,6 +41,8 @@ class InstanceReporter {
   void hurry(Duration within) { patience_ = within; }
   // Reports the end of the instance, if there is one, or if the last call could not.
   void end(Duration within);
+  // Whether the last end() has failed for a reason that can pass, such as an outage of the daemon.
+  [[nodiscard]] bool can_retry_end() const { return owes_end_ && end_may_heal_; }
 
   // `stop` interrupts a report; the default is the context's.
   void step(const StopSource* stop = nullptr);
@@ -47,10 +50,15 @@ class InstanceReporter {
 
   [[nodiscard]] bool has_instance() const { return !instance_.empty(); }
   [[nodiscard]] bool was_reported() const { return reported_; }
-  // Empty until the application may start, and then a sentence that says why it may.
-  [[nodiscard]] const std::string& permission() const { return permission_; }
+  // Whether the application no longer has to wait for the daemon.
+  [[nodiscard]] bool is_admitted() const { return admission_ != Admission::kWaiting; }
+  // A sentence that says why. It approves the start only if neither the caller nor the daemon has found the release
+  // incompatible. REQUIRES: is_admitted().
+  [[nodiscard]] std::string admission_text(bool is_incompatible = false) const;
 
  private:
+  enum class Admission : std::uint8_t { kWaiting, kReported, kUnreachable, kRejected };
+
   static constexpr Duration kAttendDefault{20'000};  // report interval until the daemon sets one
 
   [[nodiscard]] v1::AttendRequest request() const;
@@ -58,7 +66,7 @@ class InstanceReporter {
   bool report_end(Duration within);
   void refused(const Error& error);
   void accepted(const v1::AttendResponse& answer);
-  void permit(std::string why);
+  void admit(Admission why);
   void keep();
   void warn(const std::string& text);
 
@@ -71,9 +79,11 @@ class InstanceReporter {
   std::shared_ptr<Client> client_;
   std::string instance_;              // the current instance; empty after the application exits
   std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
-  std::string permission_;
+  Admission admission_ = Admission::kWaiting;
+  Duration waited_{};            // the patience that has run out, for kUnreachable
   bool reported_ = false;        // a daemon has accepted a report from this process
   bool owes_end_ = false;        // the first of `earlier_` is this process's last instance
+  bool end_may_heal_ = false;    // of the last report of an end
   BootTime last_response_at_{};  // the last response from a daemon
   BootTime attend_at_{};
   Backoff backoff_{Duration{500}, kAttendDefault};

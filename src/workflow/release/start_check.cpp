@@ -192,10 +192,11 @@ Attempt<void> StartCheck::conclude(const Verdict& verdict) {
     case Verdict::Kind::kContested:
     case Verdict::Kind::kIncompatible:
     case Verdict::Kind::kInvalid:
-      if (args_.allow_incompatible) return tolerate("starting despite this (--allow-incompatible): " + verdict.text);
-      return exit_with(
-          verdict.code != 0 ? verdict.code : kExitPlan,
-          "not starting the command: " + verdict.text + "\nTo start it anyway, pass --allow-incompatible.");
+      overridden_ = args_.allow_incompatible;
+      if (overridden_) return tolerate("starting despite this (--allow-incompatible): " + verdict.text);
+      return exit_with(verdict.code != 0 ? verdict.code : kExitPlan,
+                       "not starting the command: " + verdict.text +
+                           "\nTo start it anyway, pass --allow-incompatible, or set SYZYGY_ALLOW_INCOMPATIBLE=true.");
     case Verdict::Kind::kUnmigrated:
     case Verdict::Kind::kUnknown:
     case Verdict::Kind::kUnanswered:

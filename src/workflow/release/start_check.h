@@ -34,6 +34,8 @@ class StartCheck {
   // then waits only briefly for the daemon.
   [[nodiscard]] bool is_confirmed() const { return confirmed_; }
   [[nodiscard]] Duration patience() const;
+  // Whether the release has passed only because of --allow-incompatible.
+  [[nodiscard]] bool is_overridden() const { return overridden_; }
 
  private:
   struct Verdict {
@@ -71,6 +73,7 @@ class StartCheck {
   bool database_failed_ = false;  // in the last check()
   bool recorded_ = false;
   bool confirmed_ = false;
+  bool overridden_ = false;
   std::optional<BootTime> unanswered_since_;
   Verdict last_;  // what await_migrations() has found
   std::string warned_;

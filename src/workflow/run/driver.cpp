@@ -481,8 +481,9 @@ Duration time_left(const Session& session) {
 
 Ended drive(Session& session, Runner& runner, const Context& context) {
   Reporter& reporter = context.reporter;
-  if (const Config& config = context.config;
-      config.hold.count() > 0 && config.hold >= config.timeout && !config.exits_when_pending && !config.pre_deploy) {
+  const Config& config = context.config;
+  const bool expects_later_run = config.exits_when_pending || config.unattended;
+  if (config.hold.count() > 0 && config.hold >= config.timeout && !expects_later_run && !config.pre_deploy) {
     reporter.info("--hold " + duration_text(config.hold) + " is longer than --timeout " +
                   duration_text(config.timeout) +
                   ": this process may time out before the hold ends, and a later run must then apply the plan");

@@ -50,6 +50,16 @@ class Incidents(unittest.TestCase):
         self.begin()
         self.stop_during_an_outage(self.shop.start("eu", "v1", "sidecar"), 11)
 
+    def test_a_sidecar_under_a_kubelet_reports_its_end_until_it_is_killed(self):
+        self.begin()
+        sidecar = self.shop.start("eu", "v1", "sidecar", KUBERNETES_SERVICE_HOST="127.0.0.1")
+        wait_until("it has reported", lambda: "may start" in sidecar.output())
+        self.daemon.kill()
+        sidecar.popen.terminate()
+        wait_until("it passes the usual limit", lambda: "grace period" in sidecar.output() or not sidecar.running())
+        self.daemon.start()
+        self.assertEqual((sidecar.wait(), self.shop.running()), (0, []), sidecar.output())
+
     def test_a_sidecar_reports_an_exit_that_came_before_its_signal(self):
         self.begin()
         name = f"app-{os.getpid()}"

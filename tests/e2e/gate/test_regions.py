@@ -219,6 +219,7 @@ class VoteTest(Gated):
         self.assertEqual(last.wait(BOUND), 0, last.output())
         late = self.up(site, "eu-west", "v1", "--start-within", "1s")
         wait_until("an old release is told", lambda: "incompatible with the schema" in late.output())
+        self.assertNotIn("may start", late.output())
         new.stop(signal.SIGTERM)
 
     def test_an_unattended_run_waits_for_a_confirmation_until_a_previous_release_has_reported(self) -> None:

@@ -76,7 +76,8 @@ class Admission(ShopTest):
         for source, flags in self.SOURCES.items():
             with self.subTest(source):
                 self.assertEqual(self.ends(65, self.shop.run("eu", "v1", "run", *flags, *STARTED), "0003").out, "")
-                self.ends(0, self.shop.run("eu", "v1", "run", *flags, "--allow-incompatible", *STARTED), "application ran", "warning")
+                allowed = self.shop.run("eu", "v1", "run", *flags, "--allow-incompatible", *STARTED)
+                self.assertNotIn("may start", self.ends(0, allowed, "application ran", "warning").err)
         self.ends(65, self.shop.run("eu", "v1", "run", "--daemon", nobody(), "--start-within", "100ms", *STARTED))
         self.ends(0, self.shop.run("eu", "v1", "presence", "compatible", "v1", "--applied", "--reason", "never read fax"))
         self.ends(0, self.shop.run("eu", "v1", "run", *STARTED), "application ran")
