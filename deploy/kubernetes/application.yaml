@@ -82,7 +82,17 @@ spec:
             - -c
             - |
               set -eu
-              cp -r "$1/." /syzygy/migrations
+              copy_migrations() {
+                if [ "$(echo /syzygy/migrations/*)" = '/syzygy/migrations/*' ]; then
+                  cp -r "$1/." /syzygy/migrations
+                else
+                  cp -rf "$1/." /syzygy/migrations 2>/dev/null || cp -ruf "$1/." /syzygy/migrations
+                fi
+              }
+              if ! copy_migrations "$1"; then
+                echo "hint: syzygy.migrations.path is $1. It must exist in the image, and every user must be able to read its files and enter its parents." >&2
+                exit 1
+              fi
               migrations=$(cd "$1" && pwd)
               copy_nearest() {
                 directory=$PWD next=$migrations
@@ -125,15 +135,15 @@ spec:
             - name: syzygy-config
               mountPath: /syzygy/config
         - name: syzygy-wait
-          image: "registry.example.com/syzygy:0.6.0"
-          imagePullPolicy: IfNotPresent
-          workingDir: /syzygy/config
           command:
             - syzygy
             - wait
             - --pre-deploy
             - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
+          image: "registry.example.com/syzygy:0.6.0"
+          imagePullPolicy: IfNotPresent
+          workingDir: /syzygy/config
           env:
             - name: SYZYGY_DAEMON
               value: "syzygyd.syzygy.svc:7411"
@@ -177,6 +187,66 @@ spec:
             - name: syzygy-client
               mountPath: /run/secrets/syzygy
               readOnly: true
+        # Fails if the release is known to be incompatible with the schema, so that its rollout stalls and the working pods stay.
+        - name: syzygy-check
+          command:
+            - syzygy
+            - run
+            - --instance-file=/run/syzygy/instance
+            - "--dir=/syzygy/image/app/migrations"
+            - --timeout=30m
+            - --
+            - sh
+            - -c
+            - exit 0
+          image: "registry.example.com/syzygy:0.6.0"
+          imagePullPolicy: IfNotPresent
+          workingDir: /syzygy/config
+          env:
+            - name: SYZYGY_DAEMON
+              value: "syzygyd.syzygy.svc:7411"
+            - name: SYZYGY_TARGET
+              value: "orders-prod"
+            - name: SYZYGY_PARTY
+              value: "eu-west"
+            - name: SYZYGY_RELEASE
+              value: "1.42.0"
+            - name: SYZYGY_CA_FILE
+              value: /run/secrets/syzygy/ca.crt
+            - name: SYZYGY_TOKEN_FILE
+              value: /run/secrets/syzygy/token
+            - name: SYZYGY_DATABASE
+              valueFrom:
+                secretKeyRef:
+                  name: orders-reader
+                  key: url
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            runAsUser: 7410
+            runAsGroup: 7410
+            capabilities:
+              drop:
+                - ALL
+            seccompProfile:
+              type: RuntimeDefault
+          volumeMounts:
+            - name: syzygy-migrations
+              mountPath: "/syzygy/image/app/migrations"
+              readOnly: true
+            - name: syzygy-config
+              mountPath: /syzygy/config
+              readOnly: true
+            - name: syzygy-client
+              mountPath: /run/secrets/syzygy
+              readOnly: true
+            - name: syzygy-run
+              mountPath: /run/syzygy
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
           image: "registry.example.com/syzygy:0.6.0"
@@ -266,7 +336,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # Jobs are immutable, so each release needs a new name.
-  name: orders-migrate-8f516093e9
+  name: orders-migrate-7bebde3318
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"
@@ -303,7 +373,17 @@ spec:
             - -c
             - |
               set -eu
-              cp -r "$1/." /syzygy/migrations
+              copy_migrations() {
+                if [ "$(echo /syzygy/migrations/*)" = '/syzygy/migrations/*' ]; then
+                  cp -r "$1/." /syzygy/migrations
+                else
+                  cp -rf "$1/." /syzygy/migrations 2>/dev/null || cp -ruf "$1/." /syzygy/migrations
+                fi
+              }
+              if ! copy_migrations "$1"; then
+                echo "hint: syzygy.migrations.path is $1. It must exist in the image, and every user must be able to read its files and enter its parents." >&2
+                exit 1
+              fi
               migrations=$(cd "$1" && pwd)
               copy_nearest() {
                 directory=$PWD next=$migrations
@@ -464,7 +544,17 @@ spec:
                 - -c
                 - |
                   set -eu
-                  cp -r "$1/." /syzygy/migrations
+                  copy_migrations() {
+                    if [ "$(echo /syzygy/migrations/*)" = '/syzygy/migrations/*' ]; then
+                      cp -r "$1/." /syzygy/migrations
+                    else
+                      cp -rf "$1/." /syzygy/migrations 2>/dev/null || cp -ruf "$1/." /syzygy/migrations
+                    fi
+                  }
+                  if ! copy_migrations "$1"; then
+                    echo "hint: syzygy.migrations.path is $1. It must exist in the image, and every user must be able to read its files and enter its parents." >&2
+                    exit 1
+                  fi
                   migrations=$(cd "$1" && pwd)
                   copy_nearest() {
                     directory=$PWD next=$migrations
@@ -705,7 +795,8 @@ spec:
                     [ "${#reasons[@]}" = 0 ] || skip_vote "${reasons[0]}"
                     require_controllers
                   }
-                  [ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
+                  [[ -n ${SYZYGY_QUORUM:-}${SYZYGY_EXPECT:-}${SYZYGY_REGIONS:-} || " $* " =~ \ --(regions|expect)[\ =] ]] ||
+                    grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
                   [ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true
                   while :; do
                     [ -z "${ROLLOUT_IMAGE:-}" ] || check_rollout

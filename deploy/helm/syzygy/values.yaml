@@ -23,7 +23,7 @@ daemon:
 
 migrations:
   image: "" # required, template: the application's image, which needs `sh` and `cp`
-  path: /app/migrations # in that image
+  path: /app/migrations # in that image. The copy runs as user 7410, so every user must be able to read these files and enter their parents
   # Also copy syzygy.toml, flyway.conf, flyway.toml, flyway.user.toml and tern.conf. With false, the image needs only `cp`.
   copyConfig: true
   # Searched for those files before `path` and its parents. Default: the image's working directory.
@@ -43,7 +43,7 @@ reader:
 
 preDeploy:
   enabled: true
-  args: [] # additional flags for syzygy migrate
+  args: [] # flags for syzygy migrate, for example [--quorum=3]; they replace the chart's own
   annotations: {} # of the Job
 postDeploy:
   enabled: true
@@ -51,7 +51,7 @@ postDeploy:
   unusedFor: "" # hold a drop or rename until the object has been unused for this long, for example 10m; it is added to `timeout`
   schedule: "*/5 * * * *"
   timeout: 1m # how long one run waits for the release gate; the next run continues
-  args: []
+  args: [] # as preDeploy.args
   annotations: {} # of the CronJob
   rollout:
     # Vote only when this cluster's rollout is complete, and then as --deployed does. Keep this on: without the check, a canary
@@ -67,10 +67,10 @@ backfill: # a CronJob that works on the migrations marked `-- syzygy:backfill ba
   enabled: false
   schedule: "*/10 * * * *" # a run is skipped while the previous one is still working
   runFor: 50m # how long one run works; the next run continues
-  args: [] # additional flags for syzygy backfill run, for example [--max-lag=10s]
+  args: [] # flags for syzygy backfill run, for example [--max-lag=10s]
   annotations: {} # of the CronJob
 wait:
-  enabled: true
+  enabled: true # false: pods start without their migrations, and even if the release is incompatible with the schema
   timeout: 30m
 sidecar:
   enabled: true

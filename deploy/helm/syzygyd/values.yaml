@@ -74,7 +74,7 @@ resources:
     memory: 128Mi
   limits:
     memory: 1Gi
-extraArgs: [] # for example [--linger=30m]
+extraArgs: [] # for example [--linger=30m]; they replace the chart's own flags
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -251,6 +251,7 @@ class RenderedTest(unittest.TestCase):
         for settings, expected in {
             "": {"--http=:7410", "--grpc=:7411"},
             "extraArgs={--http=0.0.0.0:7410}": {"--http=0.0.0.0:7410", "--grpc=:7411"},
+            "expireAfter=30m,extraArgs={--expire-after=1h}": {"--http=:7410", "--grpc=:7411", "--expire-after=1h"},
             "expireAfter=30m": {"--http=:7410", "--grpc=:7411", "--expire-after=30m"},
         }.items():
             (container,) = pod_of(of_kind(charts.render("syzygyd", "syzygyd", settings), "StatefulSet"))["containers"]
@@ -279,6 +280,36 @@ class RenderedTest(unittest.TestCase):
     def test_unused_for_extends_the_timeout(self) -> None:
         command = command_of(charts.render("orders", "example", "syzygy.postDeploy.unusedFor=10m"), "CronJob")
         self.assertLessEqual({"--unused-for=10m", "--timeout=660s"}, set(command))
+
+    def test_the_users_arguments_replace_the_charts_flags(self) -> None:
+        def render(stage: str, *args: object, **values: object) -> Manifest:
+            enabled = {name: {"enabled": False} for name in ("preDeploy", "postDeploy", "backfill")}
+            syzygy = {**enabled, stage: {"enabled": True, "args": list(args)}, **values}
+            (job,) = [one for one in charts.render("orders", "example", values={"syzygy": syzygy}) if one["kind"].endswith("Job")]
+            return job
+
+        def words(job: Manifest) -> str:
+            return " ".join(command_of([job], job["kind"])[2:]).replace("--dir=/syzygy/image/app/migrations ", "")
+
+        self.assertEqual(words(render("preDeploy", "--quorum", 3, "--dir=sql")), "--pre-deploy --quorum 3 --dir=sql")
+        self.assertEqual(words(render("preDeploy", "--expect=a,b")), "--pre-deploy --expect=a,b")
+        self.assertEqual(
+            words(render("postDeploy", "--quorum=2", "--vote-for=1h", "--unattended=false", "--hold=0", expect=REGIONS[0])),
+            "--post-deploy --vote --timeout=60s --quorum=2 --vote-for=1h --unattended=false --hold=0",
+        )
+        self.assertEqual(
+            words(render("postDeploy", "--regions=a,b", "--unused-for=10m")),
+            "--post-deploy --vote --unattended --hold=2h --timeout=660s --regions=a,b --unused-for=10m",
+        )
+        for stage, flag in {"postDeploy": "--timeout", "backfill": "--for"}.items():
+            job = render(stage, flag, "5h")
+            self.assertEqual(words(job).count(flag), 1)
+            self.assertGreater(job["spec"]["jobTemplate"]["spec"]["activeDeadlineSeconds"], 5 * 3600)
+
+    def test_a_daemon_without_its_store_stays_reachable_unless_another_can_answer(self) -> None:
+        for settings, expected in {f"{SHARED},replicas=1": [True, True], SHARED: [None, True]}.items():
+            services = [one["spec"] for one in charts.render("syzygyd", "syzygyd", settings) if one["kind"] == "Service"]
+            self.assertEqual([service.get("publishNotReadyAddresses") for service in services], expected)
 
     def test_the_backfill_cron_job_is_optional(self) -> None:
         default = charts.render("o" * 53, "example")
@@ -482,6 +513,46 @@ class PlayedTest(unittest.TestCase):
         self.assertEqual(last.wait(BOUND), 0, last.output())
         self.assertEqual(self.columns(), "id phone")
 
+    def test_a_rollback_past_a_drop_does_not_start(self) -> None:
+        eu = self.regions[0]
+        alone = "syzygy.regions=1,syzygy.postDeploy.hold=0"
+        eu.upgrade("v1", USERS, alone)
+        eu.upgrade("v2", NO_EMAIL, alone)
+        self.assertEqual(eu.job("CronJob").wait(BOUND), 0)
+        self.assertEqual(self.columns(), "id phone")
+        for settings in ("syzygy.regions=1", "syzygy.reader.secret=", "syzygy.sidecar.enabled=false"):
+            with self.subTest(settings):
+                eu.render("v1", USERS, settings)
+                pod = eu.pod("Deployment")
+                self.assertRaisesRegex(AssertionError, "it lacks post-deploy migration 0003", pod.start)
+                self.assertEqual(pod.processes["syzygy-check"].wait(), 65)
+                with closing(Pod(pod.spec, USERS, eu.secrets, {"SYZYGY_ALLOW_INCOMPATIBLE": "true"})) as allowed:
+                    self.assertTrue(allowed.start().running())
+                    self.assertNotIn("may start", "".join(process.output() for process in allowed.processes.values()))
+
+    def test_a_pod_without_a_sidecar_reports_nothing(self) -> None:
+        """Otherwise the release gate would assume that the first release has stopped."""
+        eu = self.regions[0]
+        settings = "syzygy.regions=1,syzygy.postDeploy.hold=0,syzygy.postDeploy.timeout=1s,syzygy.sidecar.enabled=false"
+        eu.upgrade("v1", USERS, settings)
+        eu.upgrade("v2", NO_EMAIL, settings)
+        after = eu.job("CronJob")
+        self.assertEqual(after.wait(BOUND), 0, after.output())
+        self.assertIn("confirm-gone --unreported", after.output())
+
+    def test_the_init_containers_run_again_on_read_only_files(self) -> None:
+        eu = self.regions[0]
+        eu.upgrade("v1", USERS)
+        without_privileges = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.getuid() == 0 else []
+        for settings in ("syzygy.migrations.copyConfig=true", "syzygy.migrations.copyConfig=false"):
+            with self.subTest(settings):
+                eu.render("v1", {**USERS, "syzygy.toml": ""}, settings)
+                pod = eu.pod("Deployment")
+                pod.spec["initContainers"][0]["command"][:0] = without_privileges
+                for _ in range(2):
+                    self.assertTrue(pod.start().running())
+                    pod.stop()
+
     def test_the_regions_come_from_the_values_or_from_syzygy_toml(self) -> None:
         eu = self.regions[0]
         eu.upgrade("v1", USERS)
@@ -490,6 +561,7 @@ class PlayedTest(unittest.TestCase):
         for files, settings, said in (
             (listed, "syzygy.regions=null", "us-east is missing"),
             (listed, "syzygy.regions={eu-west,ap-south}", "ap-south is missing"),
+            (NO_EMAIL, r"syzygy.regions=null,syzygy.postDeploy.args={--regions=eu-west\,us-east}", "us-east is missing"),
             (NO_EMAIL, "syzygy.regions=null", "1 applied"),
         ):
             eu.render("v2", files, settings)
@@ -505,6 +577,7 @@ class PlayedTest(unittest.TestCase):
         after = eu.job("CronJob")
         self.assertEqual(after.wait(BOUND), 0, after.output())
         self.assertIn("The next scheduled run tries again", after.output())
+        self.assertNotIn("longer than --timeout", after.output())
         self.assertEqual(self.columns(), "id email phone")
 
         eu.secrets["orders-database"]["url"] = "not a URL"

@@ -56,6 +56,7 @@ class Pod:
         for inside, outside in {"/app": "image", **mounts}.items():
             link = self._path / container["name"] / inside.lstrip("/")
             link.parent.mkdir(parents=True, exist_ok=True)
+            link.unlink(missing_ok=True)
             link.symlink_to(self._path / outside)
         env = {}
         for variable in container.get("env", []):
@@ -73,7 +74,8 @@ class Pod:
         return process
 
     def start(self) -> Process:
-        """Runs the init containers, a sidecar until its startup probe succeeds. Returns the main container's process."""
+        """Runs the init containers, a sidecar until its startup probe succeeds. Returns the main container's process.
+        After stop(), they run again on the same volumes, as after a restart of the node."""
         for container in self.spec.get("initContainers", []):
             process = self._start(container)
             if container.get("restartPolicy") == "Always":

@@ -236,8 +236,9 @@ check_rollout() {
   require_controllers
 }
 
-# The default quorum, which --quorum overrides. It must not override the project's own list of regions.
-[ -n "${SYZYGY_REGIONS:-}" ] || grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
+# The default quorum, which --quorum overrides. It must not override the user's own quorum or list of regions.
+[[ -n ${SYZYGY_QUORUM:-}${SYZYGY_EXPECT:-}${SYZYGY_REGIONS:-} || " $* " =~ \ --(regions|expect)[\ =] ]] ||
+  grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
 
 # check_rollout shows that the release is deployed, even with no replica. An earlier syzygy ignores the variable, but would refuse --deployed.
 [ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true

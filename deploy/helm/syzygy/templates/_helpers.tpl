@@ -15,6 +15,38 @@
 {{- div $total 1000 -}}
 {{- end -}}
 
+{{- /* A list: arguments, a flag such as --timeout. Its value, as in --timeout=5s or --timeout 5s; "true" if it has none, and empty if it is absent. */ -}}
+{{- define "syzygy.flagValue" -}}
+{{- $flag := index . 1 -}}
+{{- $value := "" -}}
+{{- $follows := false -}}
+{{- range index . 0 -}}
+{{- $word := include "syzygy.text" . -}}
+{{- if hasPrefix (print $flag "=") $word -}}
+{{- $value = trimPrefix (print $flag "=") $word | default "true" -}}
+{{- else if eq $word $flag -}}
+{{- $value = "true" -}}
+{{- else if and $follows $word (not (hasPrefix "-" $word)) -}}
+{{- $value = $word -}}
+{{- end -}}
+{{- $follows = eq $word $flag -}}
+{{- end -}}
+{{- $value -}}
+{{- end -}}
+
+{{- /* A list: the chart's flags, the user's arguments. Syzygy refuses a repeated flag, so the chart omits those that the user passes. */ -}}
+{{- define "syzygy.arguments" -}}
+{{- $given := index . 1 -}}
+{{- range index . 0 }}
+{{- if not (include "syzygy.flagValue" (list $given (splitList "=" . | first))) }}
+- {{ . | quote }}
+{{- end }}
+{{- end }}
+{{- range $given }}
+- {{ include "syzygy.text" . | quote }}
+{{- end }}
+{{- end -}}
+
 {{- /* The application image's digest or tag. Empty if that is `latest` or missing. */ -}}
 {{- define "syzygy.imageVersion" -}}
 {{- $version := tpl .Values.syzygy.migrations.image . | regexFind ":[^:/]+$" | trimPrefix ":" -}}
@@ -182,7 +214,8 @@ seccompProfile:
     - {{ $migrations.path | quote }}
     {{- else }}
     - cp
-    - -r
+    {{- /* After a node's restart, the earlier copy is still there, and may be read-only. */}}
+    - -ruf
     - {{ printf "%s/." (trimSuffix "/" $migrations.path) | quote }}
     - /syzygy/migrations
     {{- end }}

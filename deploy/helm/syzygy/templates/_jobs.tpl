@@ -70,9 +70,13 @@ A retry more than ten revisions old is not found, and the Job that then runs has
 
 {{- define "syzygy.preDeploy" -}}
 {{- $s := .Values.syzygy -}}
-{{- /* The first cluster applies the migrations without waiting for the others. */ -}}
-{{- $args := concat (list "--pre-deploy" "--quorum=1") ($s.preDeploy.args | default list) -}}
-{{- $pod := include "syzygy.migratePod" (dict "context" . "args" $args "account" $s.jobs.serviceAccountName "delayStop" true) -}}
+{{- $args := $s.preDeploy.args | default list -}}
+{{- $flags := list "--pre-deploy" -}}
+{{- /* By default, the first cluster applies the migrations without waiting for the others. */ -}}
+{{- if not (include "syzygy.flagValue" (list $args "--expect")) -}}
+{{- $flags = append $flags "--quorum=1" -}}
+{{- end -}}
+{{- $pod := include "syzygy.migratePod" (dict "context" . "flags" $flags "args" $args "account" $s.jobs.serviceAccountName "delayStop" true) -}}
 {{- $name := include "syzygy.preDeployName" (list . $pod) -}}
 apiVersion: batch/v1
 kind: Job
@@ -97,23 +101,27 @@ spec:
 {{- define "syzygy.postDeploy" -}}
 {{- $s := .Values.syzygy -}}
 {{- $name := include "syzygy.cronJobName" (list . "after") -}}
-{{- $args := list "--post-deploy" "--vote" "--unattended" -}}
-{{- if $s.expect -}}
+{{- $args := $s.postDeploy.args | default list -}}
+{{- $flags := list "--post-deploy" "--vote" "--unattended" -}}
+{{- if or (include "syzygy.flagValue" (list $args "--quorum")) (include "syzygy.flagValue" (list $args "--expect")) -}}
+{{- /* Either flag replaces both of the chart's, which must agree. */ -}}
+{{- else if $s.expect -}}
 {{- $parties := join "," $s.expect -}}
-{{- $args = concat $args (list (print "--quorum=" (splitList "," $parties | uniq | len)) (print "--expect=" $parties)) -}}
-{{- else if and (not (kindIs "slice" $s.regions)) (include "syzygy.text" $s.regions) -}}
-{{- $args = append $args (print "--quorum=" (int $s.regions)) -}}
+{{- $flags = concat $flags (list (print "--quorum=" (splitList "," $parties | uniq | len)) (print "--expect=" $parties)) -}}
+{{- else if and (not (kindIs "slice" $s.regions)) (include "syzygy.text" $s.regions) (not (include "syzygy.flagValue" (list $args "--regions"))) -}}
+{{- $flags = append $flags (print "--quorum=" (int $s.regions)) -}}
 {{- end -}}
 {{- with include "syzygy.text" $s.postDeploy.hold -}}
-{{- $args = append $args (print "--hold=" .) -}}
+{{- $flags = append $flags (print "--hold=" .) -}}
 {{- end -}}
 {{- /* A longer wait is split into attempts of one minute, with a rollout check before each. */ -}}
 {{- $wait := include "syzygy.seconds" $s.postDeploy.timeout | atoi | max 1 -}}
-{{- $window := include "syzygy.seconds" $s.postDeploy.unusedFor | atoi -}}
+{{- $window := include "syzygy.flagValue" (list $args "--unused-for") | default $s.postDeploy.unusedFor | include "syzygy.seconds" | atoi -}}
+{{- $givenTimeout := include "syzygy.flagValue" (list $args "--timeout") | include "syzygy.seconds" | atoi -}}
 {{- with include "syzygy.text" $s.postDeploy.unusedFor -}}
-{{- $args = append $args (print "--unused-for=" .) -}}
+{{- $flags = append $flags (print "--unused-for=" .) -}}
 {{- end -}}
-{{- $args = concat (append $args (printf "--timeout=%ds" (add $window (min $wait 60)))) ($s.postDeploy.args | default list) -}}
+{{- $flags = append $flags (printf "--timeout=%ds" (add $window (min $wait 60))) -}}
 {{- $account := $s.jobs.serviceAccountName -}}
 {{- $rollout := $s.postDeploy.rollout -}}
 {{- if and $rollout.enabled (not $account) -}}
@@ -173,18 +181,19 @@ spec:
     spec:
       backoffLimit: 0
       # Removes a pod that never starts, which would block all later runs. A running migration continues for the grace period.
-      activeDeadlineSeconds: {{ add $wait $window 3600 }}
+      activeDeadlineSeconds: {{ add $wait (max $window $givenTimeout) 3600 }}
       template:
-        {{- include "syzygy.migratePod" (dict "context" . "args" $args "account" $account "waitSeconds" $wait) | nindent 8 }}
+        {{- include "syzygy.migratePod" (dict "context" . "flags" $flags "args" $args "account" $account "waitSeconds" $wait) | nindent 8 }}
 {{- end -}}
 
 {{- define "syzygy.backfill" -}}
 {{- $s := .Values.syzygy -}}
-{{- $seconds := include "syzygy.seconds" $s.backfill.runFor | atoi -}}
+{{- $args := $s.backfill.args | default list -}}
+{{- $seconds := include "syzygy.flagValue" (list $args "--for") | default $s.backfill.runFor | include "syzygy.seconds" | atoi -}}
 {{- if lt $seconds 1 -}}
 {{- fail "syzygy.backfill.runFor must be at least 1s: set it to how long one run may work, for example 50m" -}}
 {{- end -}}
-{{- $args := concat (list (printf "--for=%ds" $seconds)) ($s.backfill.args | default list) -}}
+{{- $flags := list (printf "--for=%ds" $seconds) -}}
 # Works on the queued background backfills. Each batch commits its cursor, so the pod can be stopped at any time.
 apiVersion: batch/v1
 kind: CronJob
@@ -201,10 +210,13 @@ spec:
       # Removes a pod that never starts, which would block all later runs.
       activeDeadlineSeconds: {{ add $seconds 600 }}
       template:
-        {{- include "syzygy.migratePod" (dict "context" . "command" (list "backfill" "run") "args" $args "account" $s.jobs.serviceAccountName) | nindent 8 }}
+        {{- include "syzygy.migratePod" (dict "context" . "command" (list "backfill" "run") "flags" $flags "args" $args "account" $s.jobs.serviceAccountName) | nindent 8 }}
 {{- end -}}
 
-{{- /* The pod of a Job. A dict: context, command (default: migrate), args, account, and delayStop (pre-deploy) or waitSeconds (post-deploy). */ -}}
+{{- /*
+The pod of a Job. A dict: context, command (default: migrate), flags (the chart's), args (the user's), account, and delayStop (pre-deploy) or
+waitSeconds (post-deploy).
+*/ -}}
 {{- define "syzygy.migratePod" -}}
 {{- $context := .context -}}
 {{- $s := $context.Values.syzygy -}}
@@ -266,10 +278,8 @@ spec:
         {{- end }}
         - syzygy
         {{- .command | default (list "migrate") | toYaml | nindent 8 }}
-        - {{ print "--dir=" (include "syzygy.directory" $context) | quote }}
-        {{- range .args }}
-        - {{ . | quote }}
-        {{- end }}
+        {{- $flags := prepend .flags (print "--dir=" (include "syzygy.directory" $context)) }}
+        {{- include "syzygy.arguments" (list $flags .args) | trim | nindent 8 }}
       {{- if .delayStop }}
       # An upgrade deletes this Job. The hook delays SIGTERM until the migration ends, leaving the last minute for a rollback.
       lifecycle:

@@ -33,6 +33,28 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{- if (.Values.config).text }}{{ include "syzygyd.fullname" . }}-config{{ else }}{{ (.Values.config).secret | default "" }}{{ end -}}
 {{- end -}}
 
+{{- /* The daemon's flags that follow from the values. Without a host, it listens on IPv4 and IPv6. */ -}}
+{{- define "syzygyd.flags" -}}
+- --grpc=:7411
+- --http=:7410
+{{- with .Values.expireAfter }}
+- --expire-after={{ . }}
+{{- end }}
+{{- if include "syzygyd.configSecret" . }}
+- --config=/run/secrets/config/syzygyd.toml
+{{- end }}
+{{- if eq .Values.store.kind "embedded" }}
+- --store=sqlite:/var/lib/syzygy
+{{- end }}
+{{- if .Values.insecure }}
+- --insecure-listen
+{{- else }}
+- --tls-cert=/run/secrets/tls/tls.crt
+- --tls-key=/run/secrets/tls/tls.key
+- --token-file=/run/secrets/token/{{ .Values.token.key }}
+{{- end }}
+{{- end -}}
+
 {{- /* Without appProtocol, a service mesh infers plain text from the port names. */ -}}
 {{- define "syzygyd.servicePorts" -}}
 - name: http

@@ -70,27 +70,11 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - syzygyd
-            {{- /* Without a host, the daemon listens on IPv4 and IPv6. It refuses a repeated flag, so extraArgs replaces these. */}}
-            {{- range $flag, $port := dict "--http=" 7410 "--grpc=" 7411 }}
-            {{- if not (join " " $.Values.extraArgs | contains $flag) }}
-            - {{ $flag }}:{{ $port }}
+            {{- /* The daemon refuses a repeated flag, so the chart omits those that extraArgs has. */}}
+            {{- range $flag := include "syzygyd.flags" . | fromYamlArray }}
+            {{- if not (join " " $.Values.extraArgs | printf " %s " | regexMatch (printf " %s[= ]" (splitList "=" $flag | first))) }}
+            - {{ $flag }}
             {{- end }}
-            {{- end }}
-            {{- with .Values.expireAfter }}
-            - --expire-after={{ . }}
-            {{- end }}
-            {{- if $config }}
-            - --config=/run/secrets/config/syzygyd.toml
-            {{- end }}
-            {{- if $embedded }}
-            - --store=sqlite:/var/lib/syzygy
-            {{- end }}
-            {{- if .Values.insecure }}
-            - --insecure-listen
-            {{- else }}
-            - --tls-cert=/run/secrets/tls/tls.crt
-            - --tls-key=/run/secrets/tls/tls.key
-            - --token-file=/run/secrets/token/{{ .Values.token.key }}
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ . | quote }}

@@ -13,6 +13,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if eq (int .Values.replicas) 1 }}
+  # No other daemon could answer, and this one can tell clients that its store is unreachable.
+  publishNotReadyAddresses: true
+  {{- end }}
   {{- with .Values.service.externalTrafficPolicy }}
   externalTrafficPolicy: {{ . }}
   {{- end }}
@@ -36,6 +40,8 @@ metadata:
     {{- include "syzygyd.labels" . | nindent 4 }}
 spec:
   clusterIP: None
+  # During an outage of the store, the names still resolve, and clients learn the cause.
+  publishNotReadyAddresses: true
   selector:
     {{- include "syzygyd.selector" . | nindent 4 }}
   ports:
