@@ -73,6 +73,22 @@ apt_install() {
     cannot_run "apt-get could not install these packages: ${names//$'\n'/ }"
 }
 
+# unpack_packages SECTION DIRECTORY: unpacks that section of packages.txt there, once, without its dependencies. It installs nothing.
+unpack_packages() {
+  local names package
+  names=$(awk -v want="[$1]" '/^\[/ {section = $0} /^[a-z0-9]/ && section == want' packages.txt)
+  [ "$(release) $names" != "$(cat "$2/.complete" 2>/dev/null)" ] || return 0
+  say "unpacking ${names//$'\n'/ }"
+  rm -rf "$2"
+  mkdir -p "$2"
+  ! can_become_root || update_apt || true  # the lists that apt has may be enough
+  # shellcheck disable=SC2086  # one argument for each name
+  (cd "$2" && apt-get download -qq -o "APT::Sandbox::User=$(id -un)" $names) ||
+    cannot_run "apt-get could not download ${names//$'\n'/, }; run apt-get update and rerun the command"
+  for package in "$2"/*.deb; do dpkg-deb --extract "$package" "$2" && rm "$package"; done
+  echo "$(release) $names" >"$2/.complete"
+}
+
 # unpack_debian_source CODENAME PACKAGE DIRECTORY: unpacks a source package, with Debian's patches, as DIRECTORY/source. apt verifies it with
 # Debian's keys.
 unpack_debian_source() {

@@ -55,7 +55,8 @@ tsan          | -          | the tests under ThreadSanitizer
 gcc           | -          | the build with g++, and the tests that need no server
 quick         | -          | the build and the tests of a first ./dev demo and ./dev test
 rootless      | -          | ./dev demo, test and install --prefix as a user who has only git and micromamba, in an empty system; needs root
-kubernetes    | -          | the Helm charts on a real API server
+kubernetes    | -          | releases and rollbacks with the Helm charts under a real kubelet, in three regions, against a ledger of writes
+kubernetes-api | -         | the rollout check and upgrades of the charts on a real API server, in states that one node cannot produce
 wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
 
@@ -399,16 +400,28 @@ check_quick() {
   test_core quick
 }
 
-# SYZYGY_TEST_KUBERNETES names a directory with etcd, kube-apiserver, kube-controller-manager and kubectl to use instead of conda-forge's.
-check_kubernetes() {
+# SYZYGY_TEST_KUBERNETES names a directory with the programs of Kubernetes, etcd, coredns and helm to use instead of conda-forge's.
+install_kubernetes() {
   local version=1.34.3
-  install_test_packages
-  build_programs dev
-  if [ -z "${SYZYGY_TEST_KUBERNETES:-}" ]; then
-    conda_install "$PWD/build/kubernetes-$version" "kubernetes-server=$version" "kubernetes-client=$version" etcd=3.4.16
-    export SYZYGY_TEST_KUBERNETES=$PWD/build/kubernetes-$version/bin
-  fi
-  in_venv -m tests.e2e.support.tools helm
+  [ -z "${SYZYGY_TEST_KUBERNETES:-}" ] || return 0
+  conda_install "$PWD/build/cluster-$version" kubernetes-{server,node,client}=$version kubernetes-helm=4.2.0 etcd=3.4.16 coredns=1.8.4
+  export SYZYGY_TEST_KUBERNETES=$PWD/build/cluster-$version/bin
+}
+
+check_kubernetes() {
+  local obstacle
+  install_packages cluster demo
+  obstacle=$(python3 -B -m tests.e2e.kubernetes.sandbox) || cannot_run "$obstacle"
+  install_kubernetes
+  export SYZYGY_TEST_RUNTIME=$PWD/build/container-runtime
+  unpack_packages runtime "$SYZYGY_TEST_RUNTIME"
+  prepare_programs
+  in_venv -m unittest -v tests.e2e.kubernetes.test_kubelet
+}
+
+check_kubernetes_api() {
+  install_kubernetes
+  prepare_programs
   in_venv -m unittest -v tests.e2e.kubernetes.test_cluster
 }
 

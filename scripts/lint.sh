@@ -25,7 +25,8 @@ check_scripts() {
   in_venv -m mypy --strict --cache-dir build/mypy --ignore-missing-imports client/wasm/python/syzygy_cli  # without wasmtime
   # The files in scripts/ share variables, so they are read as the one script that runs.
   cat dev scripts/*.sh | sed '/^# shellcheck shell=/d' >build/dev.sh
-  build/venv/bin/shellcheck --severity warning build/dev.sh .ci/run demo/run demo/guide.bashrc packaging/*.sh packaging/deb/{post,pre}* deploy/helm/syzygy/files/*
+  build/venv/bin/shellcheck --severity warning build/dev.sh .ci/run demo/run demo/guide.bashrc packaging/*.sh packaging/deb/{post,pre}* deploy/helm/syzygy/files/* \
+    tests/e2e/kubernetes/*.sh
   # So do the dashboard's files.
   local dashboard=src/coordinator/transport/http/dashboard job
   for job in $(sed -n 's/^foreach(job \(.*\))/\1/p' src/coordinator/transport/http/CMakeLists.txt); do cat "$dashboard/$job.js"; done >build/dashboard.js

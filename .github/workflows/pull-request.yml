@@ -51,9 +51,9 @@ jobs:
         with:
           init-shell: none
           generate-run-shell: false
-      - name: Test the charts on a real API server
+      - name: Test the charts under a real kubelet, and on an API server alone
         if: steps.kubernetes.outputs.changed
-        run: ./dev check kubernetes
+        run: ./dev check kubernetes kubernetes-api
       - name: Save the caches, even after a failure
         if: ${{ !cancelled() && steps.cache.outputs.cache-hit != 'true' }}
         uses: actions/cache/save@v4

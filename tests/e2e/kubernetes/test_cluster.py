@@ -1,14 +1,12 @@
-"""Installs, upgrades and rolls back the charts on a real API server. Run by ./dev check kubernetes."""
+"""The charts on a real API server, in states that test_kubelet.py cannot produce or hold still. Run by ./dev check kubernetes-api."""
 
 import json
 import os
 import re
 import shlex
 import sqlite3
-import ssl
 import subprocess
 import unittest
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -19,9 +17,8 @@ from tests.e2e.kubernetes.cluster import Cluster, Namespace
 from tests.e2e.support.charts import ROOT, Charts, Manifest, of_kind, pod_of
 from tests.e2e.support.daemon import Daemon, get_json
 from tests.e2e.support.pod import Pod
-from tests.e2e.support.processes import BOUND, ScratchDirectory, listens, wait_until
+from tests.e2e.support.processes import BOUND, ScratchDirectory, wait_until
 from tests.e2e.support.site import nobody, syzygy
-from tests.e2e.support.tools import helm
 
 APPLICATION = "app.kubernetes.io/name=orders"
 MIGRATE = "app.kubernetes.io/name=syzygy-migrate"
@@ -39,16 +36,8 @@ def setUpModule() -> None:
     global cluster, charts
     cluster = Cluster()
     unittest.addModuleCleanup(cluster.close)
-    charts = Charts(cluster.kubeconfig)
+    charts = cluster.charts()
     unittest.addModuleCleanup(charts.scratch.close)
-
-
-def shell(script: str) -> None:
-    """Runs commands from the documentation or from an error message, beside a copy of deploy/helm."""
-    programs = [os.path.dirname(os.path.abspath(program)) for program in (helm(), os.environ["SYZYGYD"])]
-    env = {**charts.env, "PATH": ":".join([str(cluster.bin), *programs, os.environ["PATH"]])}
-    done = subprocess.run(["bash", "-ec", script], cwd=charts.scratch.path, env=env, capture_output=True, text=True, timeout=5 * BOUND)
-    assert done.returncode == 0, f"{script}\n{done.stdout}{done.stderr}"
 
 
 class ClusterTest(unittest.TestCase):
@@ -61,52 +50,7 @@ class ClusterTest(unittest.TestCase):
         return f"{scratch.path}/orders.db"
 
 
-class DocumentationTest(ClusterTest):
-    def test_the_documented_installation_works_across_namespaces(self) -> None:
-        shell("".join(re.findall(r"(?ms)^```sh\n(.*?)^```$", Path(ROOT, "docs", "kubernetes.md").read_text())))
-        home, shop = Namespace(cluster, "syzygy"), Namespace(cluster, "shop")
-        grpc = nobody()
-        loopback = {":7410": nobody(), ":7411": grpc}
-        daemon = self.enterContext(closing(Pod(home.new_pod(DAEMON)["spec"], {}, home.secrets(), replace=loopback))).start()
-        wait_until("the daemon listens or exits", lambda: listens(int(grpc.split(":")[1])) or not daemon.running())
-        self.assertTrue(daemon.running(), daemon.output())
-
-        installed = json.loads(charts.helm("--namespace=syzygy", "get", "values", "syzygyd", "--output=json"))
-        monitor = of_kind(charts.render("syzygyd", "syzygyd", "serviceMonitor.enabled=true", installed), "ServiceMonitor")
-        (endpoint,) = monitor["spec"]["endpoints"]
-        ca, token = (
-            home.secrets()[key["name"]][key["key"]]
-            for key in (endpoint["tlsConfig"]["ca"]["secret"], endpoint["authorization"]["credentials"])
-        )
-        context = ssl.create_default_context(cadata=ca)
-        context.check_hostname = False  # there is no cluster DNS
-        scrape = urllib.request.Request(f"https://{loopback[':7410']}/metrics", headers={"Authorization": f"Bearer {token.strip()}"})
-        with urllib.request.urlopen(scrape, timeout=BOUND, context=context) as metrics:
-            self.assertIn(b"syzygy_ready", metrics.read())
-
-        secrets = shop.secrets()
-        secrets["orders-database"]["url"] = secrets["orders-reader"]["url"] = f"sqlite://{self.new_database()}"
-        application = shop.new_pod(APPLICATION)["spec"]
-        (address,) = [variable["value"] for variable in application["initContainers"][-1]["env"] if variable["name"] == "SYZYGY_DAEMON"]
-        service = home.get("service", "syzygyd")
-        self.assertIn(address, [f"syzygyd.syzygy.svc:{port['port']}" for port in service["spec"]["ports"]])
-        env = {"SYZYGY_DAEMON": grpc, "SYZYGY_SERVER_NAME": address.split(":")[0]}  # there is no cluster DNS
-        (job,) = [job for job in shop.items("jobs") if "ownerReferences" not in job["metadata"]]
-        job_spec = shop.new_pod(f"job-name={job['metadata']['name']}")["spec"]
-        migrate = self.enterContext(closing(Pod(job_spec, V1, secrets, env))).start()
-        self.assertEqual(migrate.wait(BOUND), 0, migrate.output())
-        pod = self.enterContext(closing(Pod(application, V1, secrets, env)))
-        pod.start()
-        self.assertIn("reported", pod.processes["syzygy-sidecar"].output())
-
-        as_the_application = {**secrets, "syzygy-client": secrets["syzygy-reporter"]}
-        self.assertNotIn("syzygy-client", [volume["secret"]["secretName"] for volume in application["volumes"] if "secret" in volume])
-        refused = self.enterContext(
-            closing(Pod(job_spec, {**V1, "migrations/0002_t.sql": "CREATE TABLE t (id int);"}, as_the_application, env))
-        ).start()
-        self.assertNotEqual(refused.wait(BOUND), 0)
-        self.assertIn("reporter", refused.output())
-
+class ManifestTest(ClusterTest):
     def test_the_plain_manifests_apply_to_any_namespace(self) -> None:
         namespace = self.new_namespace()
         namespace.kubectl("apply", "--filename", os.path.join(ROOT, "deploy", "kubernetes"))
@@ -125,7 +69,7 @@ class DaemonTest(ClusterTest):
     def upgrade_after_following_the_hint(self, **values: Any) -> None:
         with self.assertRaisesRegex(ValueError, "rerun the upgrade") as refused:
             self.upgrade(**values)
-        shell("\n".join(re.findall(r"(?m)^  (kubectl .*)$", str(refused.exception))))
+        cluster.shell(charts, "\n".join(re.findall(r"(?m)^  (kubectl .*)$", str(refused.exception))))
         self.upgrade(**values)
 
     def replace(self, pod: Manifest) -> Manifest:
@@ -494,23 +438,14 @@ class ApplicationTest(CronJobTest):
         self.upgrade("orders:2", postDeploy={"rollout": {"enabled": False}})
         self.assert_applies()
 
-    def test_upgrade_and_roll_back_during_a_migration(self) -> None:
+    def test_an_upgrade_and_a_rollback_leave_a_scheduled_run_alone(self) -> None:
         every_minute = {"schedule": "* * * * *"}
         self.upgrade("orders:1", postDeploy=every_minute)
-        (job,) = [job for job in self.namespace.items("jobs") if "ownerReferences" not in job["metadata"]]
-        migrating = self.namespace.new_pod(f"job-name={job['metadata']['name']}")
-        self.namespace.mark_ready(migrating)
         (active,) = wait_until("the CronJob starts a Job", lambda: self.namespace.items("cronjobs")[0]["status"].get("active"), 3 * BOUND)
         voting = self.namespace.new_pod(f"job-name={active['name']}")
-        self.namespace.mark_ready(voting)
 
         self.upgrade("orders:2", postDeploy=every_minute)
-        grace_period = self.namespace.wait_until_terminating(migrating)
-        self.assertEqual(grace_period, 86400)
-        self.assertEqual(migrating["spec"]["containers"][0]["lifecycle"]["preStop"]["exec"]["command"], ["sleep", str(grace_period - 60)])
-
         charts.helm("--namespace", self.namespace.name, "rollback", "orders")
-        self.namespace.new_pod(f"job-name={job['metadata']['name']}")
         (cron_job,) = self.namespace.items("cronjobs")
         self.assertEqual(pod_of(cron_job)["initContainers"][0]["image"], "orders:1")
         self.assertEqual([one["uid"] for one in cron_job["status"]["active"]], [active["uid"]])

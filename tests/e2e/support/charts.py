@@ -15,9 +15,11 @@ Manifest = dict[str, Any]
 
 
 class Charts:
-    """A copy of deploy/helm with the example's dependency in place. helm sees only the cluster in `kubeconfig`; by default, none."""
+    """A copy of deploy/helm with the example's dependency in place. helm sees only the cluster in `kubeconfig`; by default, none.
+    `command` replaces the pinned helm."""
 
-    def __init__(self, kubeconfig: str = os.devnull) -> None:
+    def __init__(self, kubeconfig: str = os.devnull, command: list[str] | None = None) -> None:
+        self._command = command or [helm()]
         self.scratch = ScratchDirectory("charts")
         self.path = os.path.join(self.scratch.path, "deploy", "helm")
         # By default, helm spends much of its short life collecting garbage.
@@ -27,7 +29,7 @@ class Charts:
 
     def helm(self, *arguments: str, values: Manifest | None = None) -> str:
         """Runs helm in the charts' directory, with `values` as a values file. Raises ValueError if it fails."""
-        command = [helm(), *arguments, *(["--values", "-"] if values else [])]
+        command = [*self._command, *arguments, *(["--values", "-"] if values else [])]
         done = subprocess.run(command, input=yaml.dump(values), capture_output=True, text=True, timeout=BOUND, cwd=self.path, env=self.env)
         if done.returncode:
             raise ValueError(done.stdout + done.stderr)
