@@ -419,7 +419,7 @@ TEST(Verdict, OnlyTheAuthorsStageAnswersAQuestion) {
   EXPECT_EQ(said({widen + ";\n" + kBySplit}), "ships") << "the header precedes the first statement";
   VerdictOptions configured;
   configured.stages.overrides["102"] = Stage::kPreDeploy;
-  EXPECT_EQ(said({kFill}, configured), "ships");
+  EXPECT_EQ(said({kFill}, configured), "asks missed-writes");
 }
 
 TEST(Verdict, OnlyAnIgnoreCommentWaivesABreak) {
@@ -439,7 +439,7 @@ TEST(Verdict, SaysWhereItIsAndWhatToDo) {
   EXPECT_EQ(verdict.answer(), ReleaseAnswer::kBreaksRelease);
   EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(0))),
               AllOf(HasSubstr("that suit both releases:\n      syzygy split 102.sql\n"),
-                    HasSubstr("-- syzygy:stage pre_deploy")));
+                    HasSubstr("-- syzygy:ignore stale-fill because")));
   EXPECT_THAT(describe(diagnostic_of(verdict.objections.at(1))),
               AllOf(HasSubstr("103.sql:2:"), HasSubstr("fix: syzygy split 103.sql --bridge-renames"),
                     HasSubstr("  2 | ALTER TABLE users RENAME COLUMN fax TO telefax")));
@@ -508,13 +508,29 @@ TEST(LostWrites, EitherIgnoreCommentIsConsent) {
   }
 }
 
+constexpr const char* kPreOnce = "-- syzygy:stage pre_deploy\n-- syzygy:ignore-file missed-writes because of a test\n";
+
+TEST(LostWrites, AStageDoesNotAcceptTheWritesThatSqlMisses) {
+  for (const char* sql : {kFill, kCopyFax, "UPDATE users SET email = lower(email)", "DELETE FROM users WHERE age > 99",
+                          "DO $$ BEGIN UPDATE users SET fax = trim(fax); END $$"}) {
+    EXPECT_EQ(stopped({std::string(kPre) + sql}), "missed-writes stops check") << sql;
+    EXPECT_EQ(stopped({std::string(kPreOnce) + sql}), "ships") << sql;
+  }
+  for (const std::string& sql : std::vector<std::string>{
+           "UPDATE users SET fax = '' WHERE id = 1", "ALTER TABLE users ADD rank int; UPDATE users SET rank = 1",
+           "INSERT INTO teams VALUES (1, 'a')", "CREATE TABLE days (n int); UPDATE days SET n = n + 1",
+           vet_function("NEW.fax := trim(NEW.fax);") + kVetTrigger + "UPDATE users SET fax = trim(fax)"}) {
+    EXPECT_THAT(stopped({kPre + sql}), Not(HasSubstr("missed-writes"))) << sql;
+  }
+}
+
 TEST(LostWrites, NothingIsLostIfTheSourceStays) {
-  EXPECT_EQ(stopped({std::string(kPre) + kCopyFax, "ALTER TABLE users DROP visits"}), "ships");
-  EXPECT_EQ(
-      stopped({std::string(kPre) + "CREATE TABLE ids AS SELECT u.id FROM users u WHERE EXISTS (SELECT * FROM teams)",
-               kDropFax}),
-      "ships");
-  EXPECT_EQ(stopped({std::string(kPre) +
+  EXPECT_EQ(stopped({std::string(kPreOnce) + kCopyFax, "ALTER TABLE users DROP visits"}), "ships");
+  EXPECT_EQ(stopped({std::string(kPreOnce) +
+                         "CREATE TABLE ids AS SELECT u.id FROM users u WHERE EXISTS (SELECT * FROM teams)",
+                     kDropFax}),
+            "ships");
+  EXPECT_EQ(stopped({std::string(kPreOnce) +
                          "CREATE TABLE a (id int, fax text); INSERT INTO a (id, fax) SELECT id, '' FROM users",
                      kDropFax}),
             "ships");
@@ -546,7 +562,7 @@ TEST(LostWrites, AFillNeedsConsentBeforeItsInputIsDropped) {
   EXPECT_EQ(stopped({fill + kDropFax}), "stage-ambiguous stops check, split");
   EXPECT_EQ(stopped({std::string(kPre) + "UPDATE users SET email = fax", kDropFax}),
             "fill-loses-writes stops check, split, migrate");
-  EXPECT_EQ(stopped({std::string(kPre) + "UPDATE users SET fax = trim(fax)", kDropFax}), "ships");
+  EXPECT_EQ(stopped({std::string(kPreOnce) + "UPDATE users SET fax = trim(fax)", kDropFax}), "ships");
   VerdictOptions predating;
   predating.stages.after = "102";
   EXPECT_EQ(stopped({fill, kDropFax}, predating), "fill-loses-writes stops check, split");
@@ -569,7 +585,7 @@ TEST(LostWrites, AFillFromTheWholeRowReadsEveryColumn) {
 
 TEST(LostWrites, ATypeThatIsDroppedWithCascadeTakesItsColumns) {
   const auto before = [](const std::string& copy, const std::string& drop) {
-    return stopped({kPre + copy, kPost + drop});
+    return stopped({kPreOnce + copy, kPost + drop});
   };
   const std::string fill = "ALTER TABLE users ADD label text; UPDATE users SET label = feeling::text";
   EXPECT_EQ(before(fill, "DROP TYPE mood CASCADE"), "fill-loses-writes stops check, split, migrate");

@@ -43,8 +43,13 @@ std::unexpected<Error> Context::not_taken_apart() const {
 }
 
 std::unexpected<Error> Context::ask_for_stage(const std::string& why) const {
+  std::vector<Fix> stages = either_stage();
+  if (std::ranges::any_of(analysis.actions, &Action::is<op::ChangeRows>)) {
+    stages.front().words =
+        "if old code tolerates the change, and its later writes may be missed, run the statement pre-deploy";
+  }
   return ask("this statement " + why, "Should this statement run before or after the deployment?",
-             with_both_stages(*this, either_stage()));
+             with_both_stages(*this, std::move(stages)));
 }
 
 std::string Context::name_of_table(const ObjectName& table) const {

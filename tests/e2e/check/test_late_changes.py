@@ -169,7 +169,8 @@ class LateChange(Branch):
                 self.ends(0, project.run("split", SOURCE, "--stage", stage))
                 advised = self.block(project, "syzygy:backfill")
                 self.assertIn("each batch commits separately", advised)
-                (project.root / SOURCE).write_text(advised)
+                accepted = "-- syzygy:ignore-file missed-writes because nothing writes\n" if stage == "pre_deploy" else ""
+                (project.root / SOURCE).write_text(accepted + advised)
                 self.ends(0, project.run("split"))
                 self.ends(0, project.run(*PRE))
                 self.assertEqual(project.sql("SELECT sum(visits) FROM users"), [(before_deployment,)])

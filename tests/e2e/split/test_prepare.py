@@ -105,7 +105,8 @@ class WholeBranch(Branch):
         self.assertEqual([fix["kind"] for fix in problem["fixes"]], ["command", "ignore"])
 
     def test_a_long_statement_is_not_repeated_in_its_fix(self):
-        self.write("0002_fill.sql", "-- syzygy:stage pre_deploy\nUPDATE users SET fax = fax" + " || 'a'" * 200 + ";\n")
+        markers = "-- syzygy:stage pre_deploy\n-- syzygy:ignore-file missed-writes because nothing writes\n"
+        self.write("0002_fill.sql", markers + "UPDATE users SET fax = fax" + " || 'a'" * 200 + ";\n")
         (problem,) = json.loads(self.syzygy("check", "--output", "json", code=65).stdout)["problems"]
         self.assertLess(len(problem["message"].split()), 70)
 

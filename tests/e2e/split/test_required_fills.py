@@ -13,7 +13,7 @@ INSERT INTO boards VALUES (1, 1);
 ADD, REQUIRE = "ALTER TABLE boards ADD owner int;\n", "ALTER TABLE boards ALTER owner SET NOT NULL;\n"
 LOOKUP = "UPDATE boards SET owner = (SELECT id FROM members WHERE members.team = boards.team);\n"
 JOIN = "UPDATE boards AS b SET owner = m.id FROM members m WHERE m.team = b.team;\n"
-EARLY = "-- syzygy:stage pre_deploy\n"
+EARLY = "-- syzygy:stage pre_deploy\n-- syzygy:ignore-file missed-writes because split repeats the fill\n"
 COPY = EARLY + "-- syzygy:backfill\nUPDATE boards SET owner = team * 10;\n"
 INSERT = "INSERT INTO boards (id, team) VALUES (2, 2)"
 OWNERS = "SELECT array_agg(owner ORDER BY id) FROM boards"

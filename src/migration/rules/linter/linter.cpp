@@ -531,12 +531,19 @@ class File {
     }
   }
 
+  // Otherwise the question about the stage, stale-copy or stale-fill covers the writes that SQL misses.
+  [[nodiscard]] bool has_authors_stage() const {
+    const StageSource source = report_.decisions.at(position_).source;
+    return source == StageSource::kMarker || source == StageSource::kOverride;
+  }
+
   void tell_what_holds(std::optional<Stage> stage) {
     for (PendingFinding& pending : pending_findings_) {
       const bool after = (stage ? stage == Stage::kPostDeploy : pending.entry.deferred_by_split) && !options_.one_phase;
       const auto holds = [&](When when) { return when == When::kAlways || after == (when == When::kAfterDeployment); };
       if (!holds(pending.rule->when) || !holds(pending.entry.when)) continue;
       if (pending.entry.needs_stage && !stage) continue;
+      if (pending.rule == &kMissedWrites && !has_authors_stage()) continue;
       if (pending.entry.holds_after && !pending.entry.holds_after(schema_)) continue;
       if (pending.entry.safe_in_stage) pending.entry.safe = pending.entry.safe_in_stage(stage);
       take(*pending.rule, pending.entry, *pending.action, pending.statement);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "migration/rules/linter/step_origins.h"
+#include "migration/rules/rules.h"
 #include "migration/source/steps.h"
 
 namespace syzygy::migration {
@@ -28,6 +29,11 @@ std::vector<Migration> originals_of(const std::vector<Migration>& migrations) {
   return originals;
 }
 
+// Whether split has asked about the migration's data changes, or has written steps that follow them up.
+bool steps_cover_missed_writes(const StepsFile& file) {
+  return !file.original.up.stage || (!file.steps.empty() && file.steps.back().up.stage == Stage::kPostDeploy);
+}
+
 }  // namespace
 
 LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::vector<bool>& selected,
@@ -49,7 +55,9 @@ LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::
   LintReport of_originals = lint(originals_of(migrations), selected_whole, meaning_only(options));
   for (Finding& finding : of_originals.findings) {
     const std::size_t position = finding.migration = positions[finding.id];
-    if (split.contains(finding.id)) findings.emplace(position, std::move(finding));
+    if (!split.contains(finding.id)) continue;
+    if (finding.rule == &kMissedWrites && steps_cover_missed_writes(*migrations[position].steps_file)) continue;
+    findings.emplace(position, std::move(finding));
   }
   for (Finding& finding : std::exchange(report.findings, {})) {
     const StepId id = migration_id(finding.id);

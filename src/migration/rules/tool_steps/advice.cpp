@@ -25,10 +25,22 @@ const char* batched_loop_in(Orm orm) {
 
 }  // namespace
 
+Fix way_to_derive_column() {
+  return edit_fix("write ADD COLUMN and UPDATE without a stage marker, and run", "syzygy split --fill follow");
+}
+
+std::vector<Fix> ways_to_copy_or_correct() {
+  return {edit_fix("if new code takes over copied data, first release code that writes both places and reads the "
+                   "source. Copy post-deploy, and delete orphaned copies",
+                   "DELETE FROM TARGET WHERE NOT EXISTS (SELECT FROM SOURCE WHERE SOURCE.KEY=TARGET.KEY)"),
+          edit_fix("if values are corrected in place, let new code read both forms, and mark the file",
+                   "-- syzygy:stage post_deploy")};
+}
+
 Fix way_to_run_program_late() {
   return edit_fix(
       "to keep the program, take several releases: deploy code that writes both places, run the program post-deploy, "
-      "and only then read the new place");
+      "delete the copies whose source is gone, and only then read the new place");
 }
 
 Fix way_to_separate_loop(Orm orm) {

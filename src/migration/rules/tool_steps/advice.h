@@ -1,11 +1,12 @@
-// advice.h - what the author of a tool step can do about its locks, and about the writes that it misses. Pure.
+// advice.h - what an author can do about the locks of a tool step, and about the writes that it or SQL misses. Pure.
 //
-// Never advise running a program again, or only dropping its source later. A second run restores what new code has
+// Never advise a second run first, or only dropping the source later. A second run of a copy restores what new code has
 // deleted, and a later drop loses the same writes.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/source/orm.h"
@@ -16,8 +17,11 @@ inline constexpr std::string_view kReplaceProgramWithSql =
     "replace the program with an UPDATE or INSERT ... SELECT where the column or table is added, which split keeps "
     "current";
 inline constexpr std::string_view kLaterFillRepairsInserts =
-    "A later fill of empty values repairs only inserts, not updates or deletes. For that, end the release with UPDATE "
-    "... WHERE column IS NULL, marked -- syzygy:backfill.";
+    "If SQL cannot derive the column, repeat post-deploy for all rows; filling NULLs repairs only inserts.";
+
+// The answers to missed-writes. The first has its condition in the rule.
+Fix way_to_derive_column();
+std::vector<Fix> ways_to_copy_or_correct();
 
 Fix way_to_run_program_late();
 

@@ -36,6 +36,7 @@ std::optional<Fix> safe_fix(const Objection& objection, const Migration& migrati
   const bool is_tool_step = migration.up.captured.tool_reason.has_value();
   if (objection.consequence == Consequence::kBlocksTable && loads_rows(migration.up))
     return way_to_separate_loop(orm_of(migration));
+  if (objection.rule == kMissedWrites.id) return way_to_derive_column();
   if (objection.split_has_recipe) return is_tool_step ? fix_for_tool_step(migration) : fix_by_split(objection, options);
   const bool needs_original = objection.alternative && objection.alternative->kind == Fix::Kind::kSplit &&
                               migration.step == 0 &&
@@ -52,6 +53,7 @@ std::vector<Fix> further_safe_fixes(const Objection& objection) {
             edit_fix("if old code accepts the new values, and its later writes may stay unchanged, move the UPDATE to "
                      "a pre_deploy migration")};
   }
+  if (objection.rule == kMissedWrites.id) return ways_to_copy_or_correct();
   if (objection.rule == kTriggerReadsCopy.id)
     return {edit_fix("if the column comes from RENAME COLUMN, move this statement just below that rename")};
   return {};
@@ -108,6 +110,19 @@ Fix file_stage_fix(Stage stage, bool has_questions) {
   return marker_fix(condition + ", run the whole file " + (is_early ? "before" : "after") + " the deployment", stage);
 }
 
+// The pre_deploy marker, with the comment that missed-writes would ask for next.
+Fix marker_that_misses_writes(bool has_questions) {
+  const std::string condition = has_questions
+                                    ? "if you can answer yes to each question below for pre_deploy, and old code's"
+                                    : "if old code tolerates the change, and its";
+  Fix marker = marker_fix(condition + " later writes may be missed, run pre-deploy", Stage::kPreDeploy);
+  marker.code.append("\n-- syzygy:ignore-file ")
+      .append(kMissedWrites.id)
+      .append(" because ")
+      .append(kReasonPlaceholder);
+  return marker;
+}
+
 }  // namespace
 
 Fix fix_by_split(const Objection& objection, const VerdictOptions& options) {
@@ -152,21 +167,20 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   for (Fix& fix : further_safe_fixes(objection)) fixes.push_back(std::move(fix));
   if (objection.archive) fixes.push_back(*objection.archive);
-  if (objection.rule == kMissedWrites.id) {
-    fixes.push_back(way_to_run_program_late());
-    objection.notes.emplace_back(kLaterFillRepairsInserts);
-  }
+  if (objection.rule == kMissedWrites.id) objection.notes.emplace_back(kLaterFillRepairsInserts);
   if (!asks) {
     if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
   }
-  fixes.push_back(offers_marker && objection.answered_by_stage ? marker_fix(ruling.if_yes, objection.stage)
-                                                               : ignore_fix(objection, ruling.if_yes));
+  // With a marker, missed-writes would ask about these two again.
+  const bool misses_writes = objection.rule == kStaleCopy.id || objection.rule == kStaleFill.id;
+  const bool marker_answers = offers_marker && objection.answered_by_stage && !misses_writes;
+  fixes.push_back(marker_answers ? marker_fix(ruling.if_yes, objection.stage) : ignore_fix(objection, ruling.if_yes));
   state_late_effects(options.dialect, migration.up, {&fixes.back(), 1});
   if (auto setting = project_setting(objection)) fixes.push_back(std::move(*setting));
 }
 
-MarkerAdvice marker_advice(const ByStage& outcomes) {
+MarkerAdvice marker_advice(const ByStage& outcomes, bool is_tool_step) {
   MarkerAdvice advice;
   std::vector<std::string> breaks;
   for (const auto& [stage, objections] : outcomes) {
@@ -174,9 +188,12 @@ MarkerAdvice marker_advice(const ByStage& outcomes) {
       breaks.push_back(with_stage(stage, *broken) + broken->problem);
       continue;
     }
-    const bool answers_nothing = std::ranges::all_of(objections, is_later_question);
-    advice.fixes.push_back(file_stage_fix(stage, !answers_nothing));
-    add_marker_questions(stage, objections, advice.notes);
+    const bool has_questions = !std::ranges::all_of(objections, is_later_question);
+    std::vector<Objection> listed = objections;
+    const auto misses_writes = [&](const Objection& one) { return !is_tool_step && one.rule == kMissedWrites.id; };
+    advice.fixes.push_back(std::erase_if(listed, misses_writes) > 0 ? marker_that_misses_writes(has_questions)
+                                                                    : file_stage_fix(stage, has_questions));
+    add_marker_questions(stage, listed, advice.notes);
   }
   if (advice.fixes.empty()) advice.notes = std::move(breaks);
   return advice;
@@ -199,7 +216,7 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
     return objection;
   }
   const bool is_tool_step = migration.up.captured.tool_reason.has_value();
-  MarkerAdvice& markers = objection.markers = marker_advice(outcomes);
+  MarkerAdvice& markers = objection.markers = marker_advice(outcomes, is_tool_step);
   state_late_effects(options.dialect, migration.up, markers.fixes);
   if (markers.fixes.empty()) {
     markers.fixes.push_back(

@@ -30,7 +30,7 @@ Fix explain_fix(const Objection& objection);
 // The ignore comment for an objection that asks nothing; nullopt if it could not help.
 std::optional<Fix> way_to_overrule(const Objection& objection);
 
-MarkerAdvice marker_advice(const ByStage& outcomes);
+MarkerAdvice marker_advice(const ByStage& outcomes, bool is_tool_step = false);
 
 // REQUIRES: `unknown` is the question of the migration's stage decision.
 Objection stage_objection(const Migration& migration, const Error& unknown, const ByStage& outcomes,

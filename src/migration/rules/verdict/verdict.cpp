@@ -224,6 +224,18 @@ void keep_only_losses(std::vector<Objection>& objections) {
     std::erase_if(objections, [](const Objection& one) { return !one.comes_first(); });
 }
 
+// A copy in SQL is asked about only after the losses of its release, whose fixes change or answer it.
+void postpone_missed_writes(std::map<std::size_t, Judged>& all) {
+  const auto has_loss = [](const auto& one) {
+    return std::ranges::any_of(one.second.objections, &Objection::comes_first);
+  };
+  if (std::ranges::none_of(all, has_loss)) return;
+  for (auto& [index, judged] : all) {
+    if (judged.migration->up.captured.tool_reason) continue;
+    std::erase_if(judged.others, [](const Objection& one) { return one.rule == kMissedWrites.id; });
+  }
+}
+
 // The readable pending migrations, by index. Those in `unwaived` are judged as if their stage had been inferred.
 std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migrations, const std::vector<bool>& pending,
                                          const VerdictOptions& options, std::span<const std::size_t> unwaived = {}) {
@@ -248,6 +260,7 @@ std::map<std::size_t, Judged> judge_each(const std::vector<Migration>& migration
   for (auto& [index, judged] : all) keep_only_losses(judged.objections);
   for (const DropQuestion& question : questions_about_drops(migrations, pending, options))
     add_drop_question(question, options, all);
+  postpone_missed_writes(all);
   return all;
 }
 
@@ -317,7 +330,8 @@ ReleaseVerdict judge_release(const std::vector<Migration>& migrations, const std
 MarkerAdvice markers_for(const std::vector<Migration>& migrations, std::size_t index, const VerdictOptions& options) {
   std::vector<bool> pending(migrations.size());
   pending[index] = true;
-  return marker_advice(try_stages(migrations, pending, {&index, 1}, options, true).at(index));
+  return marker_advice(try_stages(migrations, pending, {&index, 1}, options, true).at(index),
+                       migrations[index].up.captured.tool_reason.has_value());
 }
 
 }  // namespace syzygy::migration
