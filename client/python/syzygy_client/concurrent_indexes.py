@@ -39,7 +39,7 @@ SELECT indexrelid::regclass::text, indisvalid, relkind = 'I', relispartition
 FROM pg_catalog.pg_index JOIN pg_catalog.pg_class ON oid = indexrelid
 WHERE indrelid = pg_catalog.to_regclass(%s) AND relname = (pg_catalog.parse_ident(%s))[1]::name
 """
-_IS_PARTITIONED = "SELECT FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass(%s) AND relkind IN ('p', 'I')"
+_IS_PARTITIONED = "SELECT 1 FROM pg_catalog.pg_class WHERE oid = pg_catalog.to_regclass(%s) AND relkind IN ('p', 'I')"
 _PARTITIONS = """
 SELECT relid::text, relname::text FROM pg_catalog.pg_partition_tree(%s::regclass) JOIN pg_catalog.pg_class ON oid = relid
 WHERE relkind = 'r' AND pg_catalog.pg_relation_size(relid) > 0 ORDER BY oid
