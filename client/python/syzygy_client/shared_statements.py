@@ -8,7 +8,18 @@ from .sql_files import read_statements
 
 RESULT = "select pg_catalog.current_setting('syzygy.result')"
 
-_FILES = ("copies", "plan_copies", "take_copy", "description", "counts", "change_log", "change_triggers", "watch_changes", "locks")
+_FILES = (
+    "copies",
+    "plan_copies",
+    "take_copy",
+    "description",
+    "counts",
+    "change_log",
+    "change_triggers",
+    "watch_changes",
+    "change_reads",
+    "locks",
+)
 _PATHS = (*(f"shared_sql/{file}.sql" for file in _FILES), "lock_wait.sql")
 _SQL = {name: sql for path in _PATHS for name, sql in read_statements(path).items()}
 

@@ -90,6 +90,8 @@ class ChangeLog {
 
   // Returns the log's name.
   Sql<std::string> open(const Step& step, const ChangeOptions& keep, bool resumes);
+  // Deferred. Tells a restore which columns the step's statements name.
+  Sql<void> note_reads(const std::string& log, const std::vector<std::string_view>& statements);
   // Deferred. The part of arming a table that needs no lock on it.
   Sql<void> prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh);
   // Deferred. Takes SHARE ROW EXCLUSIVE.

@@ -20,6 +20,7 @@ from ..shared_statements import query
 from ..suggestion import target_flags
 from .forecast import added_columns, forecast
 from .log import ChangeLog, Terms
+from .reads import read_texts
 from .triggers import Triggers, in_use_key
 from .watch import Watch
 
@@ -58,6 +59,7 @@ class ChangeKeeper:
             yield None
             return
         log = ChangeLog(self._db, self._terms, migration, backward, self._fresh)
+        log.read_texts = read_texts(migration, backward, state, self._connection)
         watch = Watch(
             self._db, log, migration, backward, forecast(migration, backward, state, self._connection), self._config.requires_changes
         )

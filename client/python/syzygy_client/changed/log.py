@@ -63,6 +63,7 @@ class ChangeLog:
         self._locking_session: object = None  # the driver's connection that has in_use_key()
         self._patience_left = patience_within(TRY_PATIENCE_SECONDS, terms.lock_patience)
         self.name: Optional[str] = None
+        self.read_texts: Optional[List[str]] = None  # for "note reads"
         self.failure = ""  # why it could not be opened, as the reason of a gap
         self.excused: Dict[str, str] = {}  # for "watch changes"
         self.gaps: List[Gap] = []
@@ -180,6 +181,9 @@ class ChangeLog:
                 self._mark_in_use(self._apart().db)
                 self.name = self._apart().open_log(request)
                 self._opened += {self.name} - set(self._opened)
+                if self.read_texts is not None:
+                    with suppress(DatabaseError):  # a restore then judges by the values alone
+                        self._apart().run("note reads", {"log": self.name, "statements": self.read_texts})
             except (DatabaseError, InterfaceError) as error:
                 if self._db.is_closed():
                     raise

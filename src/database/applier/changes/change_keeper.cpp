@@ -95,7 +95,9 @@ db::Sql<void> ChangeKeeper::open() {
   std::string name;
   const auto open_log = [&]() -> db::Sql<void> {
     name = SYZYGY_TRY(log_.open(step_.step, options_, resumes));
-    return {};
+    std::vector<std::string_view> texts;
+    for (const migration::Statement& statement : step_.statements) texts.emplace_back(statement.text);
+    return log_.note_reads(name, texts);
   };
   SYZYGY_TRY(triggers_.transact(open_log));
   if (name != watch_.log) finish(false);  // that log has been purged, or a restore has read it

@@ -94,6 +94,17 @@ Sql<std::string> ChangeLog::open(const Step& step, const ChangeOptions& keep, bo
   return member_text(answer, "log");
 }
 
+Sql<void> ChangeLog::note_reads(const std::string& log, const std::vector<std::string_view>& statements) {
+  constexpr std::size_t kTextBytesMax = 256 << 10;  // without the note, a restore judges by the values alone
+  json::array texts;
+  for (std::size_t bytes = 0; const std::string_view text : statements) {
+    bytes += text.size();
+    if (bytes > kTextBytesMax) return {};
+    texts.emplace_back(json::string_view(text.data(), text.size()));
+  }
+  return queue_block(db_, "note reads", json::object{{"log", log}, {"statements", texts}});
+}
+
 Sql<void> ChangeLog::prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh) {
   return queue_block(db_, "prepare trigger",
                      json::object{{"log", log}, {"relation", table.oid}, {"fresh", fresh_as_json(fresh)}});

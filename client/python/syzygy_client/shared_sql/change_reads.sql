@@ -1,0 +1,65 @@
+-- Notes which columns the text of a step names. A restore then knows whether a later drop has removed a source of the step's values.
+-- See change_log.sql. A false match only makes that restore ask for the dropped column first.
+
+--- words in text
+-- A subquery, given `text`: everything that may be an identifier, also within literals and comments.
+(select unnest(array[match[1], lower(match[1])])::name
+ from unnest(array['(?:[^[:space:][:punct:]]|_)+', '(?:[^[:space:][:punct:]]|[_$])+']) pattern, regexp_matches(text, pattern, 'g') match
+ union select replace(match[1], '""', '"')::name from regexp_matches(text, '"((?:[^"]|"")+)"', 'g') match)
+
+--- words in code
+-- An array, given `code`: its words, and those of the routines and views that it names.
+array(with recursive words (word) as (
+    select word from (select code) given (text), lateral {words in text} listed (word)
+    union select listed.word from words known, lateral (
+        select concat(prosrc, pg_get_function_sqlbody(oid)) collate "default" from pg_proc where proname = known.word and oid >= 16384 and probin is null
+        union select concat(quote_ident(used.relname), ' ', quote_ident(attname), ' ', quote_ident(proname)) collate "default"
+        from pg_class v join pg_rewrite w on ev_class = v.oid join pg_depend on classid = w.tableoid and objid = w.oid
+          left join pg_class used on refclassid = used.tableoid and used.oid = refobjid
+          left join pg_attribute on attrelid = used.oid and attnum = refobjsubid
+          left join pg_proc called on refclassid = called.tableoid and called.oid = refobjid
+        where v.relname = known.word and v.relkind = 'v' and v.oid >= 16384) named (text), lateral {words in text} listed (word))
+  select word from words)
+
+--- statements with words
+-- Those of the request that can pass a value on. The targets of an UPDATE are named, but not read. They are recognised only
+-- before the first parenthesis, where a comma and an equals sign cannot belong to an expression.
+select text !~* '^(update|delete|merge)' as feeds,
+  (select {words in code} from (select text) given (code)) as named,
+  (select {words in code} from (select regexp_replace(head, '([[:<:]]set|,)[[:space:]]*("[^"]+"|[[:alnum:]_]+)[[:space:]]*=', ' ', 'gi')
+     || substr(text, length(head) + 1)) given (code)) as read
+from jsonb_array_elements_text(request -> 'statements') written,
+  regexp_replace(written, '^([[:space:]]|-{2}[^' || chr(10) || ']*)+', '') text, coalesce(substring(text from '(?i)^update[^(]*'), '') head
+where text !~* '^(alter|drop|lock|comment|grant|revoke|set|reset|analyze|create[[:space:]]+(unique[[:space:]]+)?index)[[:>:]]'
+  or text ~* '^alter.*[[:<:]](rename|using|generated)[[:>:]]'
+
+--- note reads
+-- A block. The request is {"log", "statements"}. It adds "reads" to the log's description, which is a stored format with these elements:
+--   columns    Those that a statement names: {"relation", "schema", "table", "number", "name", "type", "is_read"}. The number 0 is the table.
+--   feeds      Another statement may use what this one has read, as through a temporary table.
+--   is_opaque  It may read columns that it does not name.
+declare
+  schemas pg_catalog.name[] := pg_catalog.current_schemas(false);
+  {enter block}
+  {requested log}
+  reads jsonb;
+begin
+  with statements as materialized ({statements with words})
+  select coalesce(jsonb_agg(jsonb_build_object('feeds', feeds,
+    'is_opaque', named && '{execute, to_json, to_jsonb, row_to_json, json_agg, jsonb_agg, hstore}'::name[],
+    'columns', array(
+      select jsonb_build_object('relation', c.oid, 'schema', nspname, 'table', relname, 'number', number, 'name', name, 'type', type,
+        'is_read', number = 0 or name = any (read))
+      from pg_class c join pg_namespace n on n.oid = relnamespace cross join lateral (
+        select 0, null, null union all select attnum, attname, format_type(atttypid, atttypmod) from pg_attribute
+        where attrelid = c.oid and attnum > 0 and not attisdropped and attname = any (named)) part (number, name, type)
+      where relname = any (named) and relkind in ('r', 'p') and relpersistence <> 't' and c.oid >= 16384 and nspname = any (schemas || named)
+      order by c.oid, number))), '[]')
+  into reads from statements;
+  if log_table is not null then
+    {lock log description}
+    about := about || jsonb_build_object('reads', array(select distinct jsonb_array_elements(coalesce(about -> 'reads', '[]') || reads) order by 1));
+    {write log description}
+  end if;
+  {leave block}
+end
