@@ -66,7 +66,25 @@ boost::json::object copy_json(const dropped::Copy& copy) {
           {"copied_at_ms", copy.copied_at.ms},
           {"expires_at_ms", copy.expires_at.ms},
           {"state", to_string(copy.state)},
+          {"missing_rows", copy.missing_rows},
           {"gaps", gaps_json(copy.gaps)}};
+}
+
+bool has_missing_rows(const dropped::Copy& copy) {
+  return copy.state == dropped::Copy::State::kRestored && copy.missing_rows > 0;
+}
+
+std::string copy_state_text(const dropped::Copy& copy) {
+  return std::string(to_string(copy.state)) + (copy.gaps.empty() && !has_missing_rows(copy) ? "" : " (incomplete)");
+}
+
+// Each on a new line.
+std::string incompleteness_lines(const dropped::Copy& copy) {
+  const std::string gaps = gap_lines(copy.migration, copy.gaps);
+  if (!has_missing_rows(copy)) return gaps;
+  return gaps + "\n" +
+         sanitize_line(fmt::format("The last restore of {} could not return {}; rerun it to see why.", copy.migration,
+                                   quantity(copy.missing_rows, "row")));
 }
 
 std::string copies_table(const std::vector<dropped::Copy>& copies) {
@@ -77,7 +95,7 @@ std::string copies_table(const std::vector<dropped::Copy>& copies) {
         {sanitize_line(objects_text(copy, ",")), sanitize_line(copy.migration) + (copy.by_revert ? " (down)" : ""),
          std::to_string(copy.rows), readable_size(copy.bytes),
          fmt::format("{:%Y-%m-%d %H:%M}", fmt::gmtime(static_cast<std::time_t>(copy.expires_at.ms / 1'000))),
-         std::string(to_string(copy.state)) + (copy.gaps.empty() ? "" : " (incomplete)"), sanitize_line(copy.name)});
+         copy_state_text(copy), sanitize_line(copy.name)});
   }
   std::array<std::size_t, std::tuple_size_v<Line>> widths{};
   for (const Line& line : lines) {
@@ -93,7 +111,7 @@ std::string copies_table(const std::vector<dropped::Copy>& copies) {
 std::string copies_summary(const std::vector<dropped::Copy>& copies) {
   return join_text(copies, "\n", [](const dropped::Copy& copy) {
     return sanitize_line(fmt::format("{}, by migration {}{}: {}", objects_in_any_schema(copy), copy.migration,
-                                     copy.by_revert ? " (down)" : "", to_string(copy.state)));
+                                     copy.by_revert ? " (down)" : "", copy_state_text(copy)));
   });
 }
 
@@ -104,8 +122,7 @@ Exit list_copies(const Context& context) {
   const std::string none = context.config.keep_dropped.count() > 0
                                ? "no copies of dropped data"
                                : "no copies of dropped data; to keep them, write keep_dropped = \"7d\" in syzygy.toml";
-  const std::string gaps =
-      join_text(copies, "", [](const dropped::Copy& copy) { return gap_lines(copy.migration, copy.gaps); });
+  const std::string gaps = join_text(copies, "", incompleteness_lines);
   const std::string table = context.settings.is_brief ? copies_summary(copies) : copies_table(copies);
   print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : table + gaps);
   return kExitOk;
@@ -136,6 +153,9 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
                                            {"cause", sanitize_line(count.cause)},
                                            {"rows", count.rows}});
   }
+  boost::json::array inserted;
+  for (const dropped::NamedCount& table : report.restored.found.inserted)
+    inserted.push_back(boost::json::object{{"table", sanitize_line(table.name)}, {"rows", table.rows}});
   text += gap_lines(report.migration, report.gaps);
   for (const std::string& note : report.notes) text += "\n" + note;
   if (args.dry_run) text += "\nnothing was changed (--dry-run), so constraints and triggers were not tried";
@@ -146,6 +166,7 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
                 {"skipped", report.restored.skipped()},
                 {"exported", report.restored.exported},
                 {"outcomes", outcomes},
+                {"inserted", inserted},
                 {"gaps", gaps_json(report.gaps)},
                 {"notes", json_lines(report.notes)}},
                sanitize_text(text));

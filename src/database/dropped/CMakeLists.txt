@@ -1,4 +1,4 @@
-foreach(name Fold Statements Definition Order Queue Batch Forecast Export Clean)
+foreach(name Entries Sources Fold Statements Definition Order Guards Queue Stop Batch Forecast Conflicts Export Clean)
   string(TOLOWER ${name} file)
   list(APPEND block_files ${CMAKE_CURRENT_SOURCE_DIR}/changes/${file}.sql)
   list(APPEND block_constants k${name}Sql=${CMAKE_CURRENT_SOURCE_DIR}/changes/${file}.sql)
@@ -15,5 +15,6 @@ set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 
 syzygy_library(syzygy_dropped
   column_restore.cpp copies.cpp definitions.cpp description.cpp destination.cpp filler.cpp lookup.cpp restore.cpp session.cpp table_restore.cpp
-  protection.cpp differences.cpp kept_rows.cpp references.cpp new_table.cpp changes/blocks.cpp changes/restore.cpp ${embedded})
+  protection.cpp differences.cpp kept_rows.cpp references.cpp new_table.cpp changes/blocks.cpp changes/findings.cpp
+  changes/restore.cpp changes/surroundings.cpp ${embedded})
 target_link_libraries(syzygy_dropped PUBLIC syzygy_db_postgres PRIVATE Boost::json fmt::fmt)

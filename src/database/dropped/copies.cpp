@@ -183,6 +183,11 @@ db::Sql<void> write_completed(CopySession& session, const Copy& copy, const Comp
                   description_sql(copy), db::quoted_literal(to_json(completed))));
 }
 
+db::Sql<void> write_missing_rows(CopySession& session, const Copy& log, std::uint64_t rows) {
+  return replace_description(
+      session, log, fmt::format("{} || pg_catalog.jsonb_build_object('missing_rows', {})", description_sql(log), rows));
+}
+
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {
   if (copy.is_change_log()) return session.execute(db::as_do_block(expand_block(kCleanSql, staging_table(copy))));
   if (!copy.restore || copy.restore->into_existing) return {};

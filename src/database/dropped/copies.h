@@ -39,6 +39,8 @@ db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::opti
                          bool is_complete = false);
 // Deferred. Adds it to Copy::completed.
 db::Sql<void> write_completed(CopySession& session, const Copy& copy, const CompletedRestore& completed);
+// Deferred. Sets Copy::missing_rows.
+db::Sql<void> write_missing_rows(CopySession& session, const Copy& log, std::uint64_t rows);
 // Drops the table or column that copy.restore was filling, unless that existed before, or its working tables.
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy);
 

@@ -215,6 +215,7 @@ std::optional<Copy> read_description(std::string_view json, std::string_view oid
     copy.changed_tables = fields.list("tables", DescriptionFields::text_of);
     copy.gaps = fields.list("gaps", read_gap);
     copy.is_finished = fields.flag("finished");
+    copy.missing_rows = static_cast<std::uint64_t>(fields.number("missing_rows"));
     if (copy.changed_tables.empty() && copy.gaps.empty()) return std::nullopt;  // its step has changed nothing yet
     return copy;
   }

@@ -136,7 +136,7 @@ struct Copy {
   Instant expires_at;
   std::optional<RestoreMark> restore;
 
-  // Of a change log (shared_sql/change_log.sql), which has none of the fields after these.
+  // Of a change log (shared_sql/change_log.sql), which has none of the fields after these but missing_rows.
   std::vector<std::string> changed_tables;
   std::vector<Gap> gaps;
   bool is_finished = false;
@@ -170,6 +170,7 @@ struct Copy {
   std::vector<KeptDefinition> dependent_policies;  // of other tables; 0.4.0 did not record them either
   bool is_awaited = false;                         // a Django release has taken back what it holds
   std::vector<CompletedRestore> completed;         // 0.5.0 did not record them
+  std::uint64_t missing_rows = 0;  // of a change log: those that its last restore left deleted, or behind an obstacle
 
   [[nodiscard]] bool is_change_log() const { return loss == "change"; }
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;

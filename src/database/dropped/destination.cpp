@@ -217,11 +217,10 @@ Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColum
                : "\nTo give the column its type back, run this, then rerun this command:" + script_of(remedy)));
 }
 
-Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::vector<std::string>& columns,
-                                const RestoreOptions& options) {
+Result<FiredTriggers> read_fired_triggers(CopySession& session, const LiveTable& table,
+                                          const std::vector<std::string>& columns) {
   constexpr int kOnInsert = 4;  // in pg_trigger.tgtype
   constexpr int kOnUpdate = 16;
-  if (options.allows_triggers) return false;
   const std::string names = join_text(columns, ", ", [](const std::string& name) { return db::quoted_literal(name); });
   const auto rows = SYZYGY_TRY(session.read(
       "read the table's triggers",
@@ -229,20 +228,30 @@ Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, co
                   fmt::arg("inserts", columns.empty()), fmt::arg("event", columns.empty() ? kOnInsert : kOnUpdate),
                   fmt::arg("rule_event", columns.empty() ? '3' : '2'))));
   const db::Row& found = rows.front();
-  if (found[0].empty()) return false;
-  const bool can_be_skipped = found[1] != "t";
-  if (can_be_skipped) {
-    const bool may_skip = SYZYGY_TRY(session.accepts("set local session_replication_role = replica"));
-    if (may_skip) return true;
-  }
-  const std::string or_grant =
-      ". To restore without them, have a superuser run: GRANT SET ON PARAMETER "
-      "session_replication_role TO " +
-      found[2] + ";";
-  return refusal(
-      "RESTORE_FIRES_TRIGGERS",
-      escape_controls("restoring would fire these triggers or rules of " + table.sql + " for every row: " + found[0] +
-                      ". To accept that, pass --allow-triggers" + (can_be_skipped ? or_grant : "")));
+  return FiredTriggers{found[0], found[1] != "t", found[2]};
+}
+
+Result<bool> may_skip_triggers(CopySession& session, const FiredTriggers& fired) {
+  if (!fired.can_be_skipped) return false;
+  return session.accepts("set local session_replication_role = replica");
+}
+
+std::string grant_to_skip(const FiredTriggers& fired) {
+  if (!fired.can_be_skipped) return "";
+  return ". To restore without them, have a superuser run: GRANT SET ON PARAMETER session_replication_role TO " +
+         fired.role + ";";
+}
+
+Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::vector<std::string>& columns,
+                                const RestoreOptions& options) {
+  if (options.allows_triggers) return false;
+  const FiredTriggers fired = SYZYGY_TRY(read_fired_triggers(session, table, columns));
+  if (fired.names.empty()) return false;
+  const bool may_skip = SYZYGY_TRY(may_skip_triggers(session, fired));
+  if (may_skip) return true;
+  return refusal("RESTORE_FIRES_TRIGGERS",
+                 escape_controls("restoring would fire these triggers or rules of " + table.sql + " for every row: " +
+                                 fired.names + ". To accept that, pass --allow-triggers" + grant_to_skip(fired)));
 }
 
 db::Sql<bool> has_sequence(CopySession& session, const KeptColumn& column) {

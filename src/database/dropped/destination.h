@@ -62,8 +62,21 @@ Result<void> require_types(CopySession& session, const std::vector<const KeptCol
 Result<void> require_fit(CopySession& session, const Copy& copy, const KeptColumn& column, const std::string& type,
                          const Statements& remedy = {});
 
-// Whether the batches must turn triggers off. `columns` are those that they update, or none if they insert. Errors:
-// RESTORE_FIRES_TRIGGERS if that is not possible, and the operator has not allowed them.
+// The triggers and rules that a restore would fire.
+struct FiredTriggers {
+  std::string names = {};      // empty: none
+  bool can_be_skipped = true;  // by session_replication_role, without skipping a foreign key
+  std::string role = {};       // this session's, as SQL
+};
+// `columns` are those that the batches update, or none if they insert.
+Result<FiredTriggers> read_fired_triggers(CopySession& session, const LiveTable& table,
+                                          const std::vector<std::string>& columns);
+Result<bool> may_skip_triggers(CopySession& session, const FiredTriggers& fired);
+// The end of a refusal, which names the privilege to skip them if that would help.
+std::string grant_to_skip(const FiredTriggers& fired);
+
+// Whether the batches must turn triggers off. Errors: RESTORE_FIRES_TRIGGERS if that is not possible, and the operator
+// has not allowed them.
 Result<bool> must_skip_triggers(CopySession& session, const LiveTable& table, const std::vector<std::string>& columns,
                                 const RestoreOptions& options);
 

@@ -12,53 +12,215 @@
 namespace syzygy::workflow {
 namespace {
 
-void advise_on_skipped_rows(const Config& config, const DroppedOptions& options, ChangesReport& report) {
-  const auto again_with = [&](std::vector<std::string> arguments) {
-    arguments.insert(arguments.begin(), escape_controls(options.name));
-    if (options.allow_triggers) arguments.emplace_back("--allow-triggers");
-    return migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments);
-  };
-  const auto is_written_later = [](const dropped::OutcomeCount& count) {
-    return count.outcome.name == dropped::kWrittenLater.name;
-  };
-  if (!options.partial && std::ranges::any_of(report.restored.counts, is_written_later)) {
-    report.notes.push_back("To restore the other values of rows that were written later, run: " +
-                           again_with({"--partial"}));
-  }
-  if (report.restored.skipped() > 0)
-    report.notes.push_back("To see each row's old values and outcome, run: " + again_with({"--as", "changed_rows"}));
-}
+// Writes the notes of a report: what is left, and how to go on.
+class RestoreAdviser {
+ public:
+  RestoreAdviser(const Config& config, const DroppedOptions& options, const std::vector<dropped::Copy>& copies,
+                 ChangesReport& report)
+      : flags_(command_flags(config)),
+        options_(options),
+        copies_(copies),
+        restored_(report.restored),
+        notes_(report.notes) {}
 
-void note_what_remains(const std::vector<dropped::Copy>& copies, const dropped::Copy& last_log, ChangesReport& report) {
-  if (report.restored.has_updates) {
-    report.notes.emplace_back(
-        "Later writes are kept, with one exception: a write of the same value that the migration wrote is undone too.");
+  void advise(const dropped::Copy& last_log) {
+    note_triggers();
+    note_what_remains(last_log);
+    note_unfinished_step(last_log);
+    name_newer_copies();
+    name_lost_sources();
+    name_conflicts();
+    offer_flags();
   }
-  for (const dropped::Copy& copy : copies) {
-    if (copy.is_change_log() || copy.state != dropped::Copy::State::kKept || !is_of_same_migration(copy, last_log))
-      continue;
-    report.notes.push_back("The migration's copy of " + escape_controls(join_text(copy.objects(), ", ")) +
-                           " must be restored separately.");
+
+ private:
+  [[nodiscard]] std::string restore_command(const std::vector<std::string>& arguments) const {
+    return migration::suggest(migration::suggested::kDroppedRestore, flags_, arguments);
   }
-  report.notes.emplace_back(
-      last_log.is_finished
-          ? "The history and the rows that the migration inserted are unchanged."
-          : "The migration may be unfinished. If so, cancel or correct it, or the next migrate will continue it.");
+
+  [[nodiscard]] std::string again_with(const std::string& name, std::vector<std::string> arguments) const {
+    arguments.insert(arguments.begin(), escape_controls(name));
+    if (options_.allow_triggers) arguments.emplace_back("--allow-triggers");
+    return restore_command(arguments);
+  }
+
+  [[nodiscard]] const dropped::Copy& copy_named(const std::string& name) const {
+    return *std::ranges::find(copies_, name, &dropped::Copy::name);
+  }
+
+  void note_triggers() {
+    if (!restored_.silenced.empty()) {
+      notes_.push_back(
+          "These triggers did not fire for the restored rows, because they insert into a table that was "
+          "being restored: " +
+          escape_controls(join_text(restored_.silenced, ", ")) + ".");
+    }
+    if (restored_.rows_with(dropped::kLeftToTrigger) > 0) {
+      notes_.emplace_back(
+          "A value that a trigger maintains, such as a counter, is left to that trigger. It differs from the kept one "
+          "if rows were skipped or written since.");
+    }
+  }
+
+  void note_what_remains(const dropped::Copy& last_log) {
+    if (restored_.has_updates) {
+      notes_.emplace_back(
+          "Later writes are kept, with one exception: a write of the same value that the migration wrote is undone "
+          "too.");
+    }
+    for (const dropped::Copy& copy : copies_) {
+      if (copy.is_change_log() || copy.state != dropped::Copy::State::kKept || !is_of_same_migration(copy, last_log))
+        continue;
+      notes_.push_back("The migration's copy of " + escape_controls(join_text(copy.objects(), ", ")) +
+                       " must be restored separately.");
+    }
+    if (restored_.found.inserted.empty()) return;
+    const std::string counts = join_text(restored_.found.inserted, ", ", [](const dropped::NamedCount& table) {
+      return quantity(table.rows, "row") + " into " + escape_controls(table.name);
+    });
+    notes_.push_back("The migration also inserted " + counts + ". Inserted rows stay; --as lists them.");
+  }
+
+  void note_unfinished_step(const dropped::Copy& last_log) {
+    const bool is_incomplete = restored_.skipped() > 0 || !last_log.gaps.empty();
+    const std::string repeats =
+        is_incomplete ? " That also changes the rows again that were not restored, unless its condition excludes them."
+                      : "";
+    if (!restored_.stopped_backfill.empty()) {
+      const std::string id = escape_controls(restored_.stopped_backfill);
+      notes_.push_back(fmt::format(
+          "Backfill {} was unfinished, and is now cancelled. After a restore, it starts again at the first row.{} "
+          "Correct its statement and run migrate. To repeat the same statement, first run: {}",
+          id, repeats, migration::suggest(migration::suggested::kBackfillResume, flags_, {id})));
+    } else if (restored_.has_stopped_loop) {
+      notes_.push_back(
+          "The migration is unfinished. Correct it; the next migrate asks whether to start again at the first row." +
+          repeats);
+    } else {
+      notes_.emplace_back(
+          last_log.is_finished
+              ? "The history and the rows that the migration inserted are unchanged."
+              : "The migration may be unfinished. If so, cancel or correct it, or the next migrate will continue it.");
+    }
+  }
+
+  void name_newer_copies() {
+    for (const dropped::NamedCount& newer : restored_.newer) {
+      const dropped::Copy& log = copy_named(newer.name);
+      if (log.state == dropped::Copy::State::kRestored) continue;
+      notes_.push_back(
+          fmt::format("{} {} has changed {} of these rows again. To undo that too, restore its newer copy and then "
+                      "rerun this command, which "
+                      "judges those rows again: {}",
+                      log.by_revert ? "The revert of" : "Migration", escape_controls(log.migration), newer.rows,
+                      again_with(log.name, {})));
+    }
+  }
+
+  void name_lost_sources() {
+    for (const dropped::LostSource& source : restored_.found.lost) {
+      const std::string risk = "The migration's values may have come from " + escape_controls(source.object);
+      if (!source.copy.empty()) {
+        const dropped::Copy& copy = copy_named(source.copy);
+        std::vector<std::string> arguments{escape_controls(dropped::shortest_name(copies_, copy))};
+        if (source.is_present) arguments.emplace_back("--into-existing");
+        notes_.push_back(
+            fmt::format("{}, which migration {} has {}. Restore that first, and then rerun this command: {}", risk,
+                        escape_controls(copy.migration), copy.loss == "truncate" ? "emptied" : "dropped",
+                        restore_command(arguments)));
+      } else if (!source.addition.empty()) {
+        notes_.push_back(risk +
+                         ", which has been dropped. To let its old values return, run this SQL, and then rerun " +
+                         "this command:\n  " + escape_controls(source.addition));
+      } else {
+        notes_.push_back(risk + ", which has been dropped or replaced, and has no copy. Those values were not " +
+                         "overwritten; take the old ones that you want from the table of --as.");
+      }
+    }
+  }
+
+  void name_conflicts() {
+    const dropped::Findings& found = restored_.found;
+    if (found.conflicts.empty()) return;
+    for (const dropped::Conflict& conflict : found.conflicts) {
+      notes_.push_back(escape_controls(fmt::format("Values of the unique key {} have been taken by {} of {}{}.",
+                                                   conflict.index, quantity(conflict.rows, "other row"), conflict.table,
+                                                   conflict.keys.empty() ? "" : " (" + conflict.keys + ")")));
+    }
+    notes_.emplace_back(
+        "To restore the rows that had those values, change or remove the other rows, and rerun this command. The "
+        "table of --as has their keys in blocked_by.");
+    if (found.removals.empty()) return;
+    notes_.push_back(
+        "This SQL removes only those that the migration inserted or that duplicate a missing row, and that no other "
+        "row needs:\n  " +
+        join_text(found.removals, "\n  ", [](const std::string& sql) { return escape_controls(sql); }));
+  }
+
+  void offer_flags() {
+    std::vector<std::string> gains;
+    if (restored_.rows_with(dropped::kWrittenLater) > 0)
+      gains.emplace_back("the other values of rows that were written later");
+    if (restored_.found.can_detach)
+      gains.emplace_back("the rows that refer to a deleted row, with NULL in that reference");
+    if (!options_.partial && !gains.empty())
+      notes_.push_back("To restore " + join_text(gains, ", and ") +
+                       ", run: " + again_with(options_.name, {"--partial"}));
+    if (restored_.skipped() > 0 || !restored_.found.inserted.empty()) {
+      notes_.push_back("To see each row's old values and outcome, run: " +
+                       again_with(options_.name, {"--as", "changed_rows"}));
+    }
+  }
+
+  const migration::CommandFlags flags_;
+  const DroppedOptions& options_;
+  const std::vector<dropped::Copy>& copies_;
+  const dropped::ChangesRestored& restored_;
+  std::vector<std::string>& notes_;
+};
+
+// The refusal to fire triggers ends with every flag that the restore needs, which takes a forecast.
+Error with_whole_command(Error refusal, const Config& config, dropped::CopySession& session,
+                         const std::vector<dropped::Copy>& copies, const std::vector<dropped::Copy>& logs,
+                         const DroppedOptions& options) {
+  std::vector<std::string> arguments{escape_controls(options.name), "--allow-triggers"};
+  bool needs_partial = false;
+  if (!options.partial) {
+    const auto forecast = dropped::restore_changes(
+        session, copies, logs, {.as = "", .allows_triggers = true, .dry_run = true, .is_partial = true}, {});
+    needs_partial = forecast && forecast->rows_with(dropped::kPartial) > 0;
+  }
+  if (options.partial || needs_partial) arguments.emplace_back("--partial");
+  if (options.dry_run) arguments.emplace_back("--dry-run");
+  refusal.message +=
+      fmt::format("\nTo let them fire{}, run: {}",
+                  needs_partial ? ", and to restore the other values of rows that were written later" : "",
+                  migration::suggest(migration::suggested::kDroppedRestore, command_flags(config), arguments));
+  return refusal;
 }
 
 }  // namespace
+
+bool ChangesReport::is_ineffective() const {
+  if (restored.returned() > 0) return false;
+  const auto is_obstacle = [](const dropped::OutcomeCount& count) { return count.outcome.is_obstacle; };
+  return std::ranges::any_of(restored.counts, is_obstacle) ||
+         (!restored.resumes && (restored.skipped() > 0 || !gaps.empty()));
+}
 
 Result<ChangesReport> restore_changed_rows(const Context& context, dropped::CopySession& session,
                                            const std::vector<dropped::Copy>& copies,
                                            const std::vector<dropped::Copy>& logs, const DroppedOptions& options) {
   context.reporter.show("reading the copy");
   auto restored = dropped::restore_changes(
-      session, logs,
+      session, copies, logs,
       {.as = options.as,
        .allows_triggers = options.allow_triggers,
        .dry_run = options.dry_run,
        .is_partial = options.partial},
       [&](double done) { context.reporter.show(fmt::format("restoring: {:.0f} %", done * 100)); });
+  if (!restored && restored.error().reason == "RESTORE_FIRES_TRIGGERS")
+    restored = std::unexpected(with_whole_command(restored.error(), context.config, session, copies, logs, options));
   context.reporter.show("");
   if (!restored) return std::unexpected(restored.error());
   ChangesReport report{dropped::migration_of(logs.front()), std::move(*restored), {}, {}};
@@ -67,9 +229,7 @@ Result<ChangesReport> restore_changed_rows(const Context& context, dropped::Copy
     if (log.state == dropped::Copy::State::kLost)
       report.gaps.push_back({"", "a crash or failover emptied the unlogged copy " + log.name});
   }
-  if (!options.as.empty()) return report;
-  note_what_remains(copies, logs.back(), report);
-  advise_on_skipped_rows(context.config, options, report);
+  if (options.as.empty()) RestoreAdviser(context.config, options, copies, report).advise(logs.back());
   return report;
 }
 

@@ -15,10 +15,8 @@ struct ChangesReport {
   std::vector<dropped::Gap> gaps;
   std::vector<std::string> notes;  // sentences
 
-  // Something is missing, and no run has returned a row.
-  [[nodiscard]] bool is_ineffective() const {
-    return restored.returned() == 0 && !restored.resumes && (restored.skipped() > 0 || !gaps.empty());
-  }
+  // This run has returned no row, and either an obstacle remains, or something is missing and no run has returned one.
+  [[nodiscard]] bool is_ineffective() const;
 };
 
 // `logs` are among `copies`. Errors: those of dropped::restore_changes().

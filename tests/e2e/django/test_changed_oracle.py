@@ -99,6 +99,7 @@ class OracleTest(ObservedTest):
             if done.returncode:
                 if point % 3 == 0:
                     self.restore()
+                    self.execute("DROP TABLE IF EXISTS syzygy_row_cursors")  # the loop starts again
                 self.manage("migrate")
             self.assertNotIn("A", self.triggers())
             self.restore()

@@ -1,6 +1,5 @@
 """`dropped restore MIGRATION`: which rows it skips, what it says, and what becomes of its copies. test_undo_oracle.py has the routes."""
 
-import json
 import re
 import signal
 import subprocess
@@ -8,7 +7,8 @@ import subprocess
 import psycopg
 
 from ..support.processes import BOUND
-from .case import FAXES, POST, REFUSED, USERS, VacuumedTest
+from .case import FAXES, REFUSED, USERS
+from .undo import UndoTest
 
 WIPE = "UPDATE users SET fax = 'x', name = 'x' WHERE id > 0;"
 TEAMS = """CREATE TABLE teams (tenant int, slug text, PRIMARY KEY (tenant, slug)); INSERT INTO teams VALUES (1, 'a'), (1, 'b'), (2, 'b');
@@ -23,19 +23,7 @@ OWN_OBJECTS = """SELECT relname FROM pg_class WHERE relnamespace = 'syzygy_dropp
 UNION ALL SELECT proname FROM pg_proc WHERE pronamespace = 'syzygy_dropped'::regnamespace"""
 
 
-class Undo(VacuumedTest):
-    def release(self, setup, mistake, *flags):
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
-        self.migrate(setup)
-        self.migrate(POST + mistake, *flags)
-
-    def outcomes(self, *flags, code=0):
-        report = json.loads(self.restore("0002_m", *flags, "--output", "json", code=code).out)
-        return {f"{count['table']} {count['outcome']} {count['cause']}".strip(): count["rows"] for count in report["outcomes"]}
-
-    def rows(self, table):
-        return self.sql(f"SELECT * FROM {table} t ORDER BY t")
-
+class Undo(UndoTest):
     def test_later_writes_stay_and_the_advice_works(self):
         self.release(USERS, WIPE)
         reader = self.role("reader")
@@ -132,7 +120,7 @@ class Undo(VacuumedTest):
         )
         self.sql(
             "ALTER TABLE renamed RENAME a TO c; ALTER TABLE renamed RENAME TO moved; ALTER TABLE narrowed DROP a; DROP TABLE gone;"
-            "ALTER TABLE retyped ALTER a TYPE text; ALTER TABLE replaced DROP a, ADD a int"
+            "ALTER TABLE retyped ALTER a TYPE boolean USING a <> 0; ALTER TABLE replaced DROP a, ADD a int"
         )
         skipped = {"retyped column_changed": 2, "replaced column_changed": 2, "gone table_dropped": 2}
         self.assertEqual(self.outcomes(), {"moved restored": 2, "narrowed restored": 2, **skipped})

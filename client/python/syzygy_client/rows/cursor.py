@@ -16,6 +16,7 @@ from ..functions import name_of
 from .form import LoopRefused, loops_in
 
 TABLE = "syzygy_row_cursors"
+RESTORED = "restored"  # what ``syzygy dropped restore`` writes into begun_with
 _COLUMNS = (
     "app varchar(255), name varchar(255), operation varchar(255), begun_with text, "
     "last_key text NOT NULL, reached_key text, passed bigint NOT NULL, PRIMARY KEY (app, name, operation)"
@@ -64,6 +65,8 @@ class StoredCursor(Cursor):
         for begun_with, *fields in stored:
             place = Place(*fields)
             if place.passed:
+                if begun_with == RESTORED:
+                    raise self._restored()
                 if begun_with not in (None, circumstances):
                     raise self._outdated(place)
                 return place
@@ -77,8 +80,8 @@ class StoredCursor(Cursor):
     def move(self, before: Place, after: Place) -> None:
         with self._connection.cursor() as cursor:
             cursor.execute(
-                f"UPDATE {TABLE} SET reached_key = %s, passed = %s {_OF_LOOP} AND passed = %s",
-                [after.reached_key, after.passed, *self._key, before.passed],
+                f"UPDATE {TABLE} SET reached_key = %s, passed = %s {_OF_LOOP} AND passed = %s AND COALESCE(begun_with, '') <> %s",
+                [after.reached_key, after.passed, *self._key, before.passed, RESTORED],
             )
             if cursor.rowcount != 1:
                 raise self._overtaken()
@@ -120,8 +123,20 @@ class StoredCursor(Cursor):
             f"hint: To change only the remaining rows, run this instead: UPDATE {TABLE} SET begun_with = NULL {where}"
         )
 
+    def _restored(self) -> LoopRefused:
+        """A restore covers every loop of the migration."""
+        where = _OF_MIGRATION % tuple(f"'{part}'" for part in self._key[:2])
+        return LoopRefused(
+            f"{self._migration} was interrupted, and syzygy dropped restore has put back rows that it had changed\n"
+            "detail: Resuming would skip those rows. Starting again also changes the rows that the restore has skipped.\n"
+            f"hint: To start again at the first row, run this SQL, and then migrate: DELETE FROM {TABLE} {where}\n"
+            f"hint: To change only the remaining rows, run this instead: UPDATE {TABLE} SET begun_with = NULL {where}"
+        )
+
     def _overtaken(self) -> SyzygyError:
-        return SyzygyError(f"another process has run batches of {self._migration}; rerun this command when it has ended")
+        return SyzygyError(
+            f"another process has run batches of {self._migration}, or is restoring its rows; rerun this command when it has ended"
+        )
 
 
 def refuse_interrupted_revert(connection: Any, applied: Sequence[Any]) -> None:

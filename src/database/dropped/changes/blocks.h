@@ -3,11 +3,12 @@
 // The rows never leave the server. Each block is the body of a DO statement that runs under "copy settings", reads JSON
 // from the setting syzygy.request, and leaves unlogged working tables for the next one:
 //
-//   fold -> statements -> order -> queue -> batch, batch, ...
-//                                -> forecast [-> export]
+//   entries -> fold -> statements -> order -> guards -> queue -> stop -> batch, batch, ... -> conflicts
+//                                           -> forecast -> conflicts [-> export]
 //
-// In the text, {work} is the prefix of those tables, {chunks} a subquery for the rows of all logs, {returned} the list
-// of outcomes of a row that is back, and any other {name} the file or the shared statement of that name.
+// In the text, {work} is the prefix of those tables, {chunks} a subquery for the rows of all logs, {returned}, {due},
+// {provisional} and {obstacles} the lists of outcomes of that kind (outcome.h), and any other {name} the file or the
+// shared statement of that name.
 #pragma once
 
 #include <string>
@@ -18,8 +19,8 @@
 
 namespace syzygy::dropped {
 
-extern const std::string_view kFoldSql, kStatementsSql, kDefinitionSql, kOrderSql, kQueueSql, kBatchSql, kForecastSql,
-    kExportSql, kCleanSql;
+extern const std::string_view kEntriesSql, kSourcesSql, kFoldSql, kStatementsSql, kDefinitionSql, kOrderSql, kGuardsSql,
+    kQueueSql, kStopSql, kBatchSql, kForecastSql, kConflictsSql, kExportSql, kCleanSql;
 
 // `text` without placeholders. `logs` are in the order of request.logs.
 std::string expand_block(std::string_view text, const std::string& work, const std::vector<Copy>& logs = {});

@@ -1,4 +1,5 @@
--- Creates the table request.destination, with a row for each net change. No other role is granted access, and no publication sends it.
+-- Creates the table request.destination, with a row for each net change and each inserted row.
+-- No other role is granted access, and no publication sends it.
 declare
   request jsonb := current_setting('syzygy.request');
   destination text := request ->> 'destination';
@@ -13,6 +14,7 @@ begin
   exception when data_exception or insufficient_privilege then
     null;
   end;
+  {conflicts};
 
   -- A column has its latest name. If another has taken that, it also has its number.
   create unlogged table {work}_names as
@@ -23,12 +25,16 @@ begin
   group by relation;
 
   execute format($$create %s table %s as
-    select table_name collate "default", case when after is null then 'delete' else 'update' end as change,
-      case when verdict = 'table_dropped' and not $1 then null
-        when verdict is null and outcome in ('restored', 'partial') then 'restorable' else coalesce(verdict, outcome) end as outcome,
+    select table_name collate "default", change, case when verdict = 'table_dropped' and not $1 then null
+        when verdict is null and outcome in {due} then 'restorable' else coalesce(verdict, outcome) end as outcome,
       (select jsonb_object_agg(names ->> key, value) from jsonb_each(before)) as old_values,
-      (select jsonb_object_agg(names ->> key, value) from jsonb_each(after)) as new_values
-    from {work}_nets join {work}_forms using (form) join {work}_names using (relation) left join {work}_outcomes using (id) order by id$$,
+      (select jsonb_object_agg(names ->> key, value) from jsonb_each(after)) as new_values,
+      (select jsonb_object_agg(names ->> key, value) from jsonb_each(holder)) as blocked_by
+    from (select id, form, case when after is null then 'delete' else 'update' end as change, verdict, before, after from {work}_nets
+          union all select id, form, 'insert', 'stays', null, cells from {work}_insertions) changes
+      join {work}_forms using (form) join {work}_names using (relation) left join {work}_outcomes using (id)
+      left join (select distinct on (id) id, holder from {work}_conflicts) conflicts using (id)
+    order by id$$,
     case when is_published then 'unlogged' end, destination) using request -> 'has_original_oids' = 'true';
   execute format('comment on table %s is %L', destination, 'syzygy:export 1');  -- for `doctor`
   -- Row security hides the values from pg_read_all_data, but also fails its dumps, so it follows the logs.

@@ -2,22 +2,13 @@
 --
 -- Creates _forms, with each layout that a table had during the migration, and _nets. There, `before` and `after` map the numbers of the
 -- key's columns and of the changed columns to their text. A deleted row has all of its columns, and no `after`.
--- _cascaded has the old values of each column that ON UPDATE CASCADE may bring back.
--- The result is whether an earlier restore has returned rows.
+-- _cascaded has the old values of each column that ON UPDATE CASCADE may bring back, _insertions the rows that the migration has added,
+-- and _newer the number of rows that each newer log has too. _left lists the entries that are newly left to a trigger.
 declare
   request jsonb := current_setting('syzygy.request');
-  journal record;
+  is_export boolean := request ->> 'mode' = 'export';
+  reached oid[] := array(select distinct unnest(reaches) from {work}_triggers);
 begin
-  -- An entry's ID is its number in its log, with the log's position in the request above it.
-  create unlogged table {work}_settled (id bigint, outcome text);
-  for journal in
-    select to_regclass(name) as name, place from jsonb_array_elements_text(request -> 'journals') with ordinality listed (name, place)
-  loop
-    continue when journal.name is null;
-    execute format('insert into {work}_settled select ($1 << 48) + unnest(entries), outcome from %s', journal.name) using journal.place;
-  end loop;
-  analyze {work}_settled;
-
   -- A partition numbers its columns differently from the root, which is the table that was logged.
   create unlogged table {work}_cascades as
   select distinct conrelid as child, child_number, logged.attrelid as parent, logged.attnum::text as parent_number
@@ -27,18 +18,6 @@ begin
   where confupdtype = 'c' and conparentid = 0;
   analyze {work}_cascades;
 
-  create unlogged table {work}_entries as
-  select id, xact, relation, part, depth, op, outcome as earlier, case when op = 'L' then cells[1]::jsonb end as layout, before, after
-  from (select (chunk.log << 48) + change.n as id, change.* from {chunks} chunk cross join lateral ({logged changes}) change offset 0) entry
-    left join {work}_settled using (id)
-    cross join lateral (
-      select case when op <> 'I' then jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) end,
-        case when op <> 'D' then jsonb_object(array_agg(cells[i]), array_agg(cells[i + 2])) end
-      from (select generate_series(1, cardinality(cells) - 2, 3)) triples (i)) sides (before, after)
-  where outcome is null or outcome not in {returned} or request ->> 'mode' = 'export'
-    or op = 'U' and relation in (select parent from {work}_cascades);
-  analyze {work}_entries (id, relation, op);
-
   -- This includes the parents that an earlier restore has returned.
   create unlogged table {work}_cascaded as
   select child, child_number, value from {work}_cascades join (
@@ -47,15 +26,19 @@ begin
     where op = 'U' and before -> parent_number <> after -> parent_number) changed using (parent, parent_number);
   create index on {work}_cascaded using hash (value);
   analyze {work}_cascaded;
-  delete from {work}_entries where earlier in {returned} and request ->> 'mode' <> 'export';
 
-  create unlogged table {work}_periods as
-  select relation, layout, id as first_id, lead(id, 1, 1::bigint << 62) over (partition by relation order by id) as end_id
-  from (select id, relation, layout, lag(layout) over (partition by relation order by id) as previous from {work}_entries where op = 'L') logged
-  where layout is distinct from previous;
+  -- A row that has returned matters only if a trigger can change it, or if the restore of a newer log has.
+  delete from {work}_entries
+  where earlier in {returned} and not is_export and relation <> all (reached) and relation not in (select relation from {work}_later);
 
-  -- Without a key, a row is identified by the columns that the table had all the time. `split` replaces a column with a newer one of the
-  -- same name to change its type, whereas its rename gives the name to an older one.
+  -- What a trigger has updated, the restore's triggers update again. Writing the kept value as well would undo that change twice.
+  create unlogged table {work}_left as
+  with marked as (
+    update {work}_entries set is_left = true where op = 'U' and depth > 1 and relation = any (reached) and not is_left and not is_export returning id)
+  table marked;
+
+  -- Without a key, a row is identified by the columns that the table had all the time. A newer column of the same name is a replacement,
+  -- unless sources.sql has made it the heir. The rename of `split` gives the name to an older one.
   create unlogged table {work}_forms as
   with layouts as (
     select row_number() over (order by min(first_id))::int as form, relation, layout, coalesce(jsonb_typeof(layout -> 'key') = 'array', false) as has_key
@@ -81,7 +64,7 @@ begin
 
   create view {work}_events as
   select entry.id, xact, entry.relation, part, depth, op, earlier, before, after, form, before - others as old_key, after - others as new_key,
-    after ?& others as is_whole, cardinality(identity) as key_width, coalesce(before, after) ?| retyped as is_retyped
+    after ?& others as is_whole, cardinality(identity) as key_width, coalesce(before, after) ?| retyped as is_retyped, is_left
   from {work}_entries entry
     join (select relation, first_id, end_id, form, identity, others, retyped from {work}_periods join {work}_forms using (relation, layout) offset 0) period
       on period.relation = entry.relation and entry.id > first_id and entry.id < end_id
@@ -132,29 +115,36 @@ begin
   analyze {work}_chains;
 
   -- A value that the migration both wrote and replaced cancels out, in whichever order nested triggers were logged. If several remain, the
-  -- application has written between two steps, and the latest counts. A row that the migration has inserted is left alone.
+  -- application has written between two steps, and the latest counts. An updated row omits the columns that are left to a trigger.
   create unlogged table {work}_nets as
   with chained as (
     select max(id) as id, array_agg(id) as entries, (array_agg(form order by id desc))[1] as form, min(depth) as depth, min(earlier) as earlier,
-      bool_or(is_retyped) as is_retyped, (array_agg(old_key) filter (where id = head))[1] as first_key,
+      bool_or(is_retyped) as is_retyped, bool_and(is_left) as is_left, array_agg(before) filter (where not is_left) as own_changes,
+      (array_agg(old_key) filter (where id = head))[1] as first_key,
       (array_agg(new_key order by id desc))[1] as last_key, array_agg(before) as befores, array_agg(after) as afters
     from {work}_events join {work}_chains using (id) group by head),
   nets as (
-    select id, array[id] as entries, form, depth, earlier, is_retyped, before, after from {work}_events event
-    where op <> 'I' and not exists (select from {work}_chains chain where chain.id = event.id)
+    select id, array[id] as entries, form, depth, earlier, is_retyped, is_left, before, after from {work}_events event
+    where not exists (select from {work}_chains chain where chain.id = event.id)
     union all
-    select id, entries, form, depth, earlier, is_retyped, coalesce(taken, '{}') || first_key, coalesce(given, '{}') || last_key
+    select id, entries, form, depth, earlier, is_retyped, is_left, coalesce(taken, '{}') || first_key, coalesce(given, '{}') || last_key
     from chained cross join lateral (
       select jsonb_object_agg(key, value order by latest) filter (where balance > 0), jsonb_object_agg(key, value order by latest) filter (where balance < 0)
       from (select key, value, sum(sign) as balance, max(entry.id) as latest
             from unnest(entries, befores, afters) entry (id, before, after) cross join lateral (values (before, 1), (after, -1)) side (cells, sign)
-              cross join jsonb_each(cells) group by key, value) balances) remaining (taken, given)
-    where first_key is not null)
-  select id, entries, form, form * 2 + (after is null)::int as job, depth, before, after, coalesce(earlier, case
+              cross join jsonb_each(cells) group by key, value) balances
+      where is_left or first_key is null or last_key is null or exists (select from unnest(own_changes) own where own ? key)) remaining (taken, given)
+    where coalesce(first_key, last_key) is not null)
+  select id, entries, form, form * 2 + (after is null)::int as job, depth, is_left, false as is_detached, before, after, earlier, case
       when target is null then 'table_dropped'
       when is_retyped or has_key and identity && dropped or identity <@ dropped or dropped <> '{}' and after @> (before - dropped) then 'column_changed'
-      when read_only <> '{}' and exists (select from unnest(read_only) number where before -> number <> after -> number) then 'rejected' end) as verdict
-  from nets join {work}_forms using (form) where after is null or not after @> before;
+      when read_only <> '{}' and exists (select from unnest(read_only) number where before -> number <> after -> number) then 'rejected' end as verdict
+  from nets join {work}_forms using (form) where (after @> before) is not true;
+
+  -- After a dump, the old values are all that the logs are read for.
+  create unlogged table {work}_insertions as
+  select id, form, after as cells from {work}_nets where before is null and request -> 'has_original_oids' = 'true';
+  delete from {work}_nets where before is null;
 
   -- An AFTER INSERT trigger that updates its own row is logged before the INSERT.
   create unlogged table {work}_inserted as
@@ -167,10 +157,22 @@ begin
     delete from {work}_nets net using {work}_forms forms, {work}_inserted inserted
     where forms.form = net.form and inserted.form = net.form and inserted.new_key = after - others and inserted.id > net.id;
   end if;
+
+  -- The restore of a newer log may have brought the migration's values back, so those rows are judged again.
+  create unlogged table {work}_overlaps as
+  with later as materialized (
+    select distinct log, form, is_written, (select jsonb_object_agg(number, before -> number) from unnest(identity) number) as key
+    from {work}_later join {work}_forms using (relation))
+  select log, id, is_written
+  from later join (select id, form, coalesce(after, before) - others as key from {work}_nets join {work}_forms using (form)) net using (form, key);
+  create unlogged table {work}_newer as select log, count(distinct id) as row_count from {work}_overlaps group by log;
+  update {work}_nets set earlier = null where earlier in {provisional} and id in (select id from {work}_overlaps where is_written);
+  delete from {work}_nets net where earlier in {returned} and not is_export
+    and not (after is null and form in (select form from {work}_forms where relation = any (reached)));
+  update {work}_nets set verdict = earlier where earlier is not null;
   create index on {work}_nets (job, id);
   analyze {work}_nets (id, job, form, verdict);
 
-  perform set_config('syzygy.result', exists (select from {work}_settled where outcome in {returned})::text, true);
   drop view {work}_events;
-  drop table {work}_settled, {work}_cascades, {work}_entries, {work}_periods, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
+  drop table {work}_cascades, {work}_entries, {work}_periods, {work}_later, {work}_overlaps, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
 end

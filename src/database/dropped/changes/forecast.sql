@@ -15,6 +15,6 @@ begin
   with recursive orphans (id) as (
     select need.id from {work}_needs need join {work}_outcomes parent on parent.id = needed where is_parent and outcome not in {returned}
     union select child.id from orphans cross join lateral (select id from {work}_needs where needed = orphans.id and is_parent offset 0) child)
-  update {work}_outcomes set outcome = 'parent_skipped' where id in (table orphans)
-    and (outcome in ('restored', 'partial') or outcome = 'already_back' and job in (select job from {work}_jobs where key_follows_parent));
+  update {work}_outcomes set outcome = 'parent_skipped' where id in (table orphans) and not is_earlier
+    and (outcome in {due} or outcome = 'already_back' and job in (select job from {work}_jobs where key_follows_parent));
 end

@@ -43,7 +43,7 @@ begin
   if exists (select from {work}_needs) then create index on {work}_queue (id); end if;
   analyze {work}_queue (place, id);
   drop table {work}_waves;
-  create unlogged table {work}_position as select 0::bigint as passed, null::int as chunk_size;
+  create unlogged table {work}_position as select 0::bigint as passed, null::int as chunk_size, null::text as rewind;
 
   execute format('create function {work}_judge(bigint[], int) returns table (judged bigint, judged_as text) language plpgsql as %L', (
     select concat('begin ', string_agg(format('if $2 = %s then return query /* syzygy */ %s; end if;', job, judgement), ' '), ' end')
@@ -57,16 +57,16 @@ begin
       %s end if; end$$,
       string_agg(format('elsif $2[1] = %s then return query with /* syzygy */ job_%1$s as (%s) %s;', job, change, comparison), ' '))
     from {work}_jobs where change is not null));
-  create function {work}_batch(silent_jobs int[], journals jsonb) returns void language plpgsql
+  create function {work}_batch(silent_jobs int[], journals jsonb, is_partial boolean) returns void language plpgsql
     set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_bitmapscan = off set plan_cache_mode = force_generic_plan
     as $batch$ {batch} $batch$;
 
   -- A journal lists the entries of its log that no restore may touch again. It must not survive a crash that empties the log, and
   -- no publication may send it. An unlogged one has a row from the start, so that its loss can be noticed.
   for journal in
-    select name, relowner::regrole as owner, relpersistence = 'u' or exists (select from pg_publication where puballtables)
+    select name, place, relowner::regrole as owner, relpersistence = 'u' or exists (select from pg_publication where puballtables)
       or exists (select from pg_publication_namespace where pnnspid = relnamespace) as is_unlogged
-    from rows from (jsonb_array_elements_text(request -> 'journals'), jsonb_array_elements_text(request -> 'logs')) listed (name, log)
+    from rows from (jsonb_array_elements_text(request -> 'journals'), jsonb_array_elements_text(request -> 'logs')) with ordinality listed (name, log, place)
       join pg_class on oid = log::regclass
   loop
     if to_regclass(journal.name) is null then
@@ -76,6 +76,9 @@ begin
     if journal.is_unlogged and (select relpersistence from pg_class where oid = journal.name::regclass) = 'p' then
       execute format('alter table %1$s set unlogged; insert into %1$s values (''begun'', ''{}'')', journal.name);
     end if;
+    -- This precedes the first trigger, so that no later run writes these values, whatever its flags.
+    execute format($$insert into %s select 'left_to_trigger', array_agg(id - ($1 << 48)) from {work}_left where id >> 48 = $1 group by id / 65536$$,
+      journal.name) using journal.place;
   end loop;
 
   -- Row security hides the values from pg_read_all_data, but also fails its dumps, so it follows the logs. Their owner must be able to clean up.

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
-#include <cstdlib>
 #include <initializer_list>
 #include <map>
 #include <tuple>
@@ -18,6 +17,7 @@
 #include "db/postgres/message.h"
 #include "db/quote.h"
 #include "dropped/changes/blocks.h"
+#include "dropped/changes/surroundings.h"
 #include "dropped/copies.h"
 #include "dropped/destination.h"
 
@@ -37,13 +37,21 @@ from {work}_jobs jobs join {work}_forms using (form)
 where row_count > 0)sql";
 
 constexpr std::string_view kOutcomesQuery = R"sql(select /* syzygy */ table_name, outcome, detail, total
-from (select job, outcome, detail, count(*) as total from {work}_outcomes group by 1, 2, 3) counted
+from (select job, outcome, detail, count(*) as total from {work}_outcomes where not is_earlier group by 1, 2, 3) counted
   join {work}_jobs using (job) join {work}_forms using (form))sql";
 
 constexpr const char* kDestinationQuery = R"sql(select /* syzygy */ name, to_regclass(name) is not null
 from (select quote_ident(coalesce((current_setting('syzygy.schemas')::text[])[1], 'public')) || '.' || quote_ident($1)) chosen (name))sql";
 
-std::uint64_t count_in(const std::string& text) { return std::strtoull(text.c_str(), nullptr, 10); }
+// By the position of the log, from 1.
+constexpr std::string_view kMissingQuery = R"sql(select /* syzygy */ id >> 48, count(*) from {work}_outcomes
+where outcome not in {returned} and (job % 2 = 1 or outcome in {obstacles}) group by 1)sql";
+
+constexpr std::string_view kNewerQuery =
+    "select /* syzygy */ log, row_count from {work}_newer order by length(log) desc, log desc";
+
+constexpr std::string_view kSilencedQuery = R"sql(select /* syzygy */ distinct tgname || ' on ' || table_name
+from {work}_triggers join {work}_forms using (relation) where is_silenced)sql";
 
 // The updated or the deleted rows of one table, as statements.sql groups them.
 struct RestoreJob {
@@ -54,8 +62,13 @@ struct RestoreJob {
 
 class ChangeRestore {
  public:
-  ChangeRestore(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options)
-      : session_(session), logs_(std::move(logs)), options_(options), work_(staging_table(logs_.front())) {}
+  ChangeRestore(CopySession& session, const std::vector<Copy>& copies, std::vector<Copy> logs,
+                const RestoreOptions& options)
+      : session_(session),
+        logs_(std::move(logs)),
+        surroundings_(surroundings_of(copies, logs_)),
+        options_(options),
+        work_(staging_table(logs_.front())) {}
 
   Result<ChangesRestored> restore(const std::function<void(double)>& on_batch) {
     SYZYGY_TRY(mark("begin the restore", RestoreMark{"", "", true, db::random_hex(16), 0}));
@@ -66,7 +79,8 @@ class ChangeRestore {
       if (is_refused) static_cast<void>(mark("end the restore", std::nullopt));
       return std::unexpected(done.error());
     }
-    SYZYGY_TRY(mark("end the restore", std::nullopt, result_.resumes || result_.returned() > 0));
+    SYZYGY_TRY(
+        mark("end the restore", std::nullopt, result_.resumes || result_.returned() > 0, [&] { return conclude(); }));
     return result_;
   }
 
@@ -74,8 +88,9 @@ class ChangeRestore {
     const auto compare = [&]() -> db::Sql<void> {
       SYZYGY_TRY(plan("forecast", {kOrderSql, kForecastSql}));
       result_.counts.clear();
-      const auto outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
+      const auto outcomes = SYZYGY_TRY(read(kOutcomesQuery));
       add_outcomes(outcomes);
+      result_.found = SYZYGY_TRY(read_findings(session_, work_));
       return {};
     };
     SYZYGY_TRY(inspect("compare the copy with the tables", compare));
@@ -91,7 +106,7 @@ class ChangeRestore {
     const auto create = [&]() -> db::Sql<void> {
       SYZYGY_TRY(plan("export", {}));
       if (!options_.dry_run) SYZYGY_TRY(run_block(kExportSql));
-      const auto rows = SYZYGY_TRY(session_.db().query(expand_block("select count(*) from {work}_nets", work_)));
+      const auto rows = SYZYGY_TRY(read("select (select count(*) from {work}_nets) + count(*) from {work}_insertions"));
       result_.exported = count_in(rows.front().front());
       return {};
     };
@@ -104,6 +119,14 @@ class ChangeRestore {
 
   db::Sql<void> run_block(std::string_view block) {
     return session_.execute(db::as_do_block(expand_block(block, work_, logs_)));
+  }
+
+  db::Sql<db::Rows> read(std::string_view query) { return session_.db().query(expand_block(query, work_)); }
+
+  db::Sql<boost::json::object> result_of_block(std::string_view block) {
+    SYZYGY_TRY(run_block(block));
+    const auto rows = SYZYGY_TRY(session_.db().query(db::kBlockResultQuery));
+    return boost::json::parse(rows.front().front()).as_object();
   }
 
   // Leaves no working table, and does not disturb those of a running restore.
@@ -123,8 +146,11 @@ class ChangeRestore {
     });
   }
 
-  Result<void> mark(std::string_view doing, const std::optional<RestoreMark>& next, bool is_complete = false) {
+  // `last_use` may still read the working tables.
+  Result<void> mark(std::string_view doing, const std::optional<RestoreMark>& next, bool is_complete = false,
+                    const Work& last_use = {}) {
     const auto write_marks = [&]() -> db::Sql<void> {
+      if (last_use) SYZYGY_TRY(last_use());
       for (const Copy& log : logs_) {
         SYZYGY_TRY(drop_staging(session_, log));
         SYZYGY_TRY(write_mark(session_, log, next, is_complete));
@@ -137,6 +163,16 @@ class ChangeRestore {
     return {};
   }
 
+  db::Sql<void> conclude() {
+    SYZYGY_TRY(db::set_request(session_.db(), request("restore")));
+    result_.found = SYZYGY_TRY(read_findings(session_, work_));
+    std::vector<std::uint64_t> missing(logs_.size());
+    const auto counted = SYZYGY_TRY(read(kMissingQuery));
+    for (const db::Row& row : counted) missing.at(count_in(row[0]) - 1) = count_in(row[1]);
+    for (std::size_t i = 0; i < logs_.size(); ++i) SYZYGY_TRY(write_missing_rows(session_, logs_[i], missing[i]));
+    return {};
+  }
+
   [[nodiscard]] boost::json::array journals() const {
     boost::json::array names;
     for (const Copy& log : logs_) names.emplace_back(staging_table(log));
@@ -146,24 +182,33 @@ class ChangeRestore {
   [[nodiscard]] std::string request(const char* mode) const {
     boost::json::array names;
     for (const Copy& log : logs_) names.emplace_back(log.sql());
-    return boost::json::serialize(
-        boost::json::object{{"mode", mode},
-                            {"logs", names},
-                            {"journals", journals()},
-                            {"has_original_oids", std::ranges::all_of(logs_, &Copy::has_original_oids)},
-                            {"partial", options_.is_partial},
-                            {"allows_triggers", options_.allows_triggers},
-                            {"pass", pass_},
-                            {"destination", destination_}});
+    boost::json::object fields = surroundings_;
+    fields.insert({{"mode", mode},
+                   {"logs", names},
+                   {"journals", journals()},
+                   {"has_original_oids", std::ranges::all_of(logs_, &Copy::has_original_oids)},
+                   {"partial", options_.is_partial},
+                   {"allows_triggers", options_.allows_triggers},
+                   {"pass", pass_},
+                   {"schema", session_.options().schema},
+                   {"destination", destination_}});
+    return boost::json::serialize(fields);
   }
 
   db::Sql<void> plan(const char* mode, std::initializer_list<std::string_view> further_blocks) {
     SYZYGY_TRY(db::set_request(session_.db(), request(mode)));
-    for (const std::string_view block : {kCleanSql, kFoldSql, kStatementsSql}) SYZYGY_TRY(run_block(block));
+    SYZYGY_TRY(run_block(kCleanSql));
+    const auto journaled = SYZYGY_TRY(result_of_block(kEntriesSql));
+    for (const std::string_view block : {kFoldSql, kStatementsSql}) SYZYGY_TRY(run_block(block));
     for (const std::string_view block : further_blocks) SYZYGY_TRY(run_block(block));
-    const auto has_returned = SYZYGY_TRY(session_.db().query(db::kBlockResultQuery));
-    if (pass_ == 0) result_.resumes = has_returned.front().front() == "true";
-    const auto writes = SYZYGY_TRY(session_.db().query(expand_block(kWritesQuery, work_)));
+    relies_on_triggers_ = journaled.at("relies_on_triggers").as_bool();
+    if (pass_ == 0) {
+      result_.resumes = journaled.at("resumes").as_bool();
+      const auto newer = SYZYGY_TRY(read(kNewerQuery));
+      result_.newer.clear();
+      for (const db::Row& row : newer) result_.newer.push_back({row[0], count_in(row[1])});
+    }
+    const auto writes = SYZYGY_TRY(read(kWritesQuery));
     jobs_.clear();
     for (const db::Row& row : writes) {
       RestoreJob& job = jobs_[row[0]];
@@ -177,24 +222,65 @@ class ChangeRestore {
     return {};
   }
 
-  // As an SQL array.
+  // As an SQL array. Once a restore has left values to the triggers, the remaining rows must fire them too.
   Result<std::string> jobs_without_triggers() {
+    if (options_.allows_triggers) return "{}";
     std::string numbers;
+    std::set<std::string> listed;
+    FiredTriggers all{.can_be_skipped = !relies_on_triggers_};
     for (const auto& [number, job] : jobs_) {
-      const bool skips_triggers = SYZYGY_TRY(must_skip_triggers(session_, job.table, job.columns, options_));
-      if (skips_triggers) append_item(numbers, ",", number);
+      const FiredTriggers fired = SYZYGY_TRY(read_fired_triggers(session_, job.table, job.columns));
+      if (fired.names.empty()) continue;
+      append_item(numbers, ",", number);
+      listed.insert(fired.names + " on " + job.table.sql);
+      all.can_be_skipped = all.can_be_skipped && fired.can_be_skipped;
+      all.role = fired.role;
     }
-    return "{" + numbers + "}";
+    if (listed.empty()) return "{}";
+    const bool may_skip = SYZYGY_TRY(may_skip_triggers(session_, all));
+    if (may_skip) return "{" + numbers + "}";
+    return refusal("RESTORE_FIRES_TRIGGERS",
+                   escape_controls("restoring would fire these triggers or rules for every row: " +
+                                   join_text(listed, "; ") + grant_to_skip(all)));
+  }
+
+  // Whether a backfill or loop may have changed more rows since the plan. The logs are not held, because its batch
+  // locks them after its cursor.
+  Result<bool> stop_unfinished_steps() {
+    if (jobs_.empty() || std::ranges::all_of(logs_, &Copy::is_finished)) return false;
+    boost::json::object stopped;
+    const auto stop = [&]() -> db::Sql<void> {
+      SYZYGY_TRY(db::set_request(session_.db(), request("restore")));
+      stopped = SYZYGY_TRY(result_of_block(kStopSql));
+      return {};
+    };
+    SYZYGY_TRY(session_.write("stop the unfinished migration", stop));
+    result_.stopped_backfill = boost::json::value_to<std::string>(stopped.at("backfill"));
+    result_.has_stopped_loop = stopped.at("loop").as_bool();
+    return stopped.at("has_stopped").as_bool();
+  }
+
+  // Returns jobs_without_triggers(). A refusal comes before anything is stopped.
+  Result<std::string> prepare_pass() {
+    for (;;) {
+      SYZYGY_TRY(
+          while_holding_logs("read the copy", [&] { return plan("restore", {kOrderSql, kGuardsSql, kQueueSql}); }));
+      std::string silent_jobs = SYZYGY_TRY(jobs_without_triggers());
+      const bool is_outdated = SYZYGY_TRY(stop_unfinished_steps());
+      if (!is_outdated) return silent_jobs;
+    }
   }
 
   Result<void> run_passes(const std::function<void(double)>& on_batch) {
     for (; pass_ < kPassesMax; ++pass_) {
-      SYZYGY_TRY(while_holding_logs("read the copy", [&] { return plan("restore", {kOrderSql, kQueueSql}); }));
+      const std::string silent_jobs = SYZYGY_TRY(prepare_pass());
       SYZYGY_KILL_POINT("restore.planned");
-      SYZYGY_TRY(run_batches(on_batch));
+      SYZYGY_TRY(run_batches(silent_jobs, on_batch));
       db::Rows outcomes;
       const auto read_outcomes = [&]() -> db::Sql<void> {
-        outcomes = SYZYGY_TRY(session_.db().query(expand_block(kOutcomesQuery, work_)));
+        outcomes = SYZYGY_TRY(read(kOutcomesQuery));
+        const auto silenced = SYZYGY_TRY(read(kSilencedQuery));
+        for (const db::Row& row : silenced) result_.silenced.insert(row[0]);
         return {};
       };
       SYZYGY_TRY(while_holding_logs("count the restored rows", read_outcomes));
@@ -206,10 +292,10 @@ class ChangeRestore {
   }
 
   // A batch is sent together with its COMMIT, so that no row stays locked for a round trip.
-  Result<void> run_batches(const std::function<void(double)>& on_batch) {
-    const std::string silent_jobs = SYZYGY_TRY(jobs_without_triggers());
-    const std::string call = fmt::format("select /* syzygy */ {}_batch({}, {})", work_, db::quoted_literal(silent_jobs),
-                                         db::quoted_literal(boost::json::serialize(journals())));
+  Result<void> run_batches(const std::string& silent_jobs, const std::function<void(double)>& on_batch) {
+    const std::string call =
+        fmt::format("select /* syzygy */ {}_batch({}, {}, {})", work_, db::quoted_literal(silent_jobs),
+                    db::quoted_literal(boost::json::serialize(journals())), options_.is_partial);
     std::uint64_t total = 0;
     for (const auto& [number, job] : jobs_) total += job.rows;
     for (std::uint64_t done = 0; done < total;) {
@@ -250,10 +336,12 @@ class ChangeRestore {
 
   CopySession& session_;
   std::vector<Copy> logs_;  // with the marks that the database has
+  boost::json::object surroundings_;
   const RestoreOptions& options_;
   std::string work_;
   std::string destination_;
   int pass_ = 0;
+  bool relies_on_triggers_ = false;
   std::map<std::string, RestoreJob> jobs_;  // of the current pass, by number
   ChangesRestored result_;
 };
@@ -270,7 +358,14 @@ std::uint64_t ChangesRestored::returned() const { return rows_among(counts, true
 
 std::uint64_t ChangesRestored::skipped() const { return rows_among(counts, false); }
 
-Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options,
+std::uint64_t ChangesRestored::rows_with(const RowOutcome& outcome) const {
+  std::uint64_t rows = 0;
+  for (const OutcomeCount& count : counts) rows += count.outcome.name == outcome.name ? count.rows : 0;
+  return rows;
+}
+
+Result<ChangesRestored> restore_changes(CopySession& session, const std::vector<Copy>& copies, std::vector<Copy> logs,
+                                        const RestoreOptions& options,
                                         const std::function<void(double done)>& on_batch) {
   if (std::ranges::all_of(logs, [](const Copy& log) { return log.state == Copy::State::kLost; }))
     return refuse_lost(logs.front(), join_text(logs.front().objects(), ", "));
@@ -283,7 +378,7 @@ Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> 
   if (options.as.empty()) {
     for (const Copy& log : logs) SYZYGY_TRY(require_journal(session, log));
   }
-  ChangeRestore run(session, std::move(logs), options);
+  ChangeRestore run(session, copies, std::move(logs), options);
   if (!options.as.empty()) return run.export_table();
   return options.dry_run ? run.forecast() : run.restore(on_batch);
 }

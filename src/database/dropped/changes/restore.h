@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "dropped/changes/findings.h"
 #include "dropped/changes/outcome.h"
 #include "dropped/description.h"
 #include "dropped/restore.h"
@@ -28,15 +30,22 @@ struct ChangesRestored {
   std::uint64_t exported = 0;        // the rows of the table of --as
   bool resumes = false;              // an earlier run has returned rows
   bool has_updates = false;
+  Findings found;                  // none for --as
+  std::vector<NamedCount> newer;   // the newer change logs that have some of the same rows
+  std::set<std::string> silenced;  // the triggers that were disabled: "add_profile on accounts"
+  std::string stopped_backfill;    // the ID of the unfinished backfill that wrote a log
+  bool has_stopped_loop = false;   // likewise, a ForEachRow of Django
 
   [[nodiscard]] std::uint64_t returned() const;
   [[nodiscard]] std::uint64_t skipped() const;
+  [[nodiscard]] std::uint64_t rows_with(const RowOutcome& outcome) const;
 };
 
-// `logs` are those of one migration, the oldest first. `on_batch` gets a share from 0 to 1.
+// `logs` are those of one migration, the oldest first, and are among `copies`. `on_batch` gets a share from 0 to 1.
 // Errors: COPY_LOST, RESTORE_NEEDS_TABLE, RESTORE_NO_DESTINATION, RESTORE_EXISTS and RESTORE_FIRES_TRIGGERS, with which
 // nothing has changed; and those of CopySession::write().
-Result<ChangesRestored> restore_changes(CopySession& session, std::vector<Copy> logs, const RestoreOptions& options,
+Result<ChangesRestored> restore_changes(CopySession& session, const std::vector<Copy>& copies, std::vector<Copy> logs,
+                                        const RestoreOptions& options,
                                         const std::function<void(double done)>& on_batch);
 
 }  // namespace syzygy::dropped

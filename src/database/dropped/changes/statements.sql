@@ -1,13 +1,26 @@
 -- Writes the SQL that judges and restores the rows of _nets, for the tables as they are now. A job is the updated rows of one form, or its
 -- deleted rows. In the generated SQL, `net` is a row of _nets, `live` the table's row, and $1 an array of IDs.
 --
--- Creates _columns, _jobs, and _outcomes, which gets a row for each net change that has been decided.
+-- Creates _columns, _jobs, and _outcomes, which gets a row for each net change that has been decided. There, `is_earlier` marks
+-- one that an earlier restore has returned, and `is_detachable` one that --partial would return without a reference.
 declare
   request jsonb := current_setting('syzygy.request');
   is_real boolean := request ->> 'mode' = 'restore';
 begin
-  create unlogged table {work}_outcomes (id bigint primary key, job int, outcome text, detail text);
-  insert into {work}_outcomes select id, job, verdict from {work}_nets where verdict is not null;
+  create unlogged table {work}_outcomes (id bigint primary key, job int, outcome text, detail text,
+    is_earlier boolean default false, is_detachable boolean default false);
+  insert into {work}_outcomes select id, job, verdict, null, verdict in {returned} from {work}_nets where verdict is not null;
+
+  -- The columns that a trigger sets in every update without regard to the new row, such as updated_at. Their values say nothing about the writer.
+  create unlogged table {work}_stamps as
+  select distinct attrelid, attnum
+  from (select distinct relation from {work}_forms where target is not null) logged
+    join pg_trigger on tgrelid = relation and tgtype & 19 = 19 and tgenabled in ('O', 'A') join pg_proc on pg_proc.oid = tgfoid
+    join pg_attribute on attrelid = relation and attnum > 0 and attname ~ '^\w+$'
+    cross join lateral (select regexp_replace(prosrc, '--[^\n]*', '', 'g'), format('new\."?%s\M"?', attname)) source (code, field)
+    cross join format('(?<=;|\mbegin|\mthen|\melse)\s*%s\s*:?=(?:(?!\mnew\M)[^;])*(?=;)', field) assignment
+  where code ~* assignment and regexp_replace(code, assignment, '', 'gi') !~* field
+    or proname = 'moddatetime' and encode(tgargs, 'escape') = attname || '\000';
 
   -- Values are compared as text, because a type may have no equality, or one under which 1.5 equals 1.50. The text of a reg* type depends
   -- on the search path.
@@ -17,6 +30,8 @@ begin
     where before -> number <> after -> number)
   select form, number, attname, name, bare_type, attcollation, live_text, number = any (identity) as identifies,
     (form, number) in (table written) and number <> all (read_only) as is_written,
+    (relation, attnum) in (table {work}_stamps) as is_stamp,
+    (relation, number) in (select relation, number from {work}_derived) as is_derived,
     format('(net.before ->> %L)::%s', number, type) as old_value,
     format('net.before -> %1$L <> net.after -> %1$L', number) as is_changed,
     format(holds, live_text, name, 'before', number, type) as holds_old,
@@ -86,29 +101,38 @@ begin
   -- that was committed while it waited for the row's lock.
   update {work}_jobs jobs set (judgement, change, comparison) = (
     select format($$select net.id, case when state.is_due is null then 'row_gone'
+          when net.is_left and (state.is_due or state.is_newer) then 'left_to_trigger'
           when state.is_newer and not (state.is_due and %L) then 'written_later'
+          when state.is_last_copy then 'source_dropped'
           when state.is_referenced then 'referenced'
-          when state.is_newer then 'partial' when state.is_due then 'restored' else 'already_back' end
+          when state.is_newer then 'partial' when not state.is_due then 'already_back' when state.is_restamped then 'altered' else 'restored' end
         from {work}_nets net left join lateral (
-          select (%s) is true, (%s) is true, %s from %s sought, %s live where %s %s) state (is_due, is_newer, is_referenced) on true where %s$$,
-        request ->> 'partial', coalesce(string_agg(format('%s and %s', is_changed, holds_new), ' or '), 'false'),
-        coalesce(string_agg(format('%s and not (%s or %s)', is_changed, holds_new, holds_old), ' or '), 'false'),
+          select (%s) is true, (%s) is true, (%s) is true, (%s) is true, %s from %s sought, %s live where %s %s
+        ) state (is_due, is_newer, is_restamped, is_last_copy, is_referenced) on true where %s$$,
+        request ->> 'partial', coalesce(string_agg(is_due, ' or '), 'false'),
+        coalesce(string_agg(is_newer, ' or ') filter (where not is_stamp), 'false'),
+        coalesce(string_agg(is_newer, ' or ') filter (where is_stamp), 'false'),
+        coalesce(string_agg(format('%s and net.after ->> %L is not null', is_due, number), ' or ') filter (where is_derived and not is_stamp), 'false'),
         coalesce(clears_reference, 'false'), sought, target_rows, is_found,
         case when not is_real then '' when clears_reference is null then 'for no key update of live' else 'for update of live' end, is_chosen),
       'update ' || target_rows || ' live set '
-        || string_agg(format('%s = case when %s and %s then %s else live.%1$s end', name, is_changed, holds_new, old_value), ', ')
-        || format(' from {work}_nets net, lateral %s sought where %s and %s returning net.id, (%s) as is_effective, (%s) is not true as is_equal',
+        || string_agg(format('%s = case when %s then %s else live.%1$s end', name, is_due, old_value), ', ')
+        || format(' from {work}_nets net, lateral %s sought where %s and %s
+            returning net.id, (%s) or (%s) is not true as is_effective, (%s) is not true as is_equal',
           sought, is_chosen, concat(is_found, ' and (' || clears_reference || ') is not true'),
-          string_agg(format('%s and %s', is_changed, holds_old), ' or '),
+          string_agg(format('%s and %s', is_changed, holds_old), ' or '), string_agg(is_due, ' or '),
           string_agg(format('%s and not (%s)', is_changed, holds_old), ' or ')),
       format('select id, is_equal from job_%s where is_effective', job)
-    from {work}_columns col where col.form = jobs.form and is_written)
+    from {work}_columns col cross join lateral (
+      select format('%s and %s', is_changed, holds_new), format('%s and not (%s or %s)', is_changed, holds_new, holds_old)) state (is_due, is_newer)
+    where col.form = jobs.form and is_written)
   from {work}_forms forms left join {work}_references using (form) where forms.form = jobs.form and row_count > 0 and not is_deleted;
-  drop table {work}_references;
+  drop table {work}_references, {work}_stamps;
 
   -- A column that was added since gets the value that it gave the other rows. Django drops its default at once.
   update {work}_jobs jobs set (judgement, change, comparison) = (
-    select format($$select net.id, case when %L and exists (select from %s sought, %s live where %s offset 0) then 'key_reused' else 'restored' end
+    select format($$select net.id, case when %L and exists (select from %s sought, %s live where %s offset 0) then 'key_reused'
+          when net.is_detached then 'detached' else 'restored' end
         from {work}_nets net where %s$$, has_key, sought, target_rows, is_found, is_chosen),
       format('insert into %s as live (%s) overriding system value select %s from {work}_nets net where %s returning row(%s)::text as image',
         target, string_agg(name, ', '), string_agg(old_value, ', '), is_chosen, string_agg('live.' || name, ', ')),
