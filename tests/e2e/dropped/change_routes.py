@@ -12,10 +12,21 @@ class Route:
     statements: Sequence[str]  # APPLICATION stands for the writers' role
     lasting: Sequence[int] = ()  # the statements that no restore undoes
     marker: str = POST
+    writes: Sequence[str] = ()  # of the application, besides WRITES
+    later: str = ""  # the next migration
+    drops_source: bool = False  # it does, so the restore takes the advice to bring that back first
 
 
 USERS = """create table users (id int primary key, bio text, hits int not null default 0, rank int, closed date);
   insert into users select i, 'bio ' || i, 0, i from generate_series(1, 600) i;"""
+# Each writer has its own values of {user} and {other}. {new} has not been used before. A TOKEN is text that only the application has.
+WRITES = [
+    *["update users set hits = hits + 1 where id = {user}"] * 7,
+    "update users set bio = 'app {new}' where id = {user}",
+    "insert into users (id, bio) values ({new}, 'app {new}')",
+    "delete from users where id = {other}",
+]
+TOKEN = r"(?:app|bio|motto) \d+"
 POSTS = """create table posts (id int generated always as identity primary key, user_id int references users on update cascade on delete %s, body text);
   insert into posts (user_id, body) select 1 + mod(i, 40), 'post ' || i from generate_series(1, 60) i;"""
 
@@ -39,6 +50,13 @@ RANKS = """create table ranks (id int primary key, place int unique %s);
   insert into ranks select i, i from generate_series(1, 200) i order by md5(i::text);"""
 ODD_NAMES = """create schema "a %s b"; create table "a %s b"."x'{work}$$" (net int primary key, "%I $1" text unique, written int, id int, live int);
   insert into "a %s b"."x'{work}$$" values (1, '%s', 1, 1, 1), (2, '$$', 2, 2, 2);"""
+PROFILES = """create table profiles (user_id int primary key references users on delete cascade, motto text);
+  insert into profiles select id, 'motto ' || id from users;"""
+COUNTED = """create table notes (id int primary key, user_id int references users on delete cascade);
+  insert into notes select i, 1 + mod(i - 1, 40) from generate_series(1, 120) i; alter table users add notes int default 0;
+  update users set notes = 3 where id <= 40;"""
+RAW = "alter table users add raw text;"
+DROP_BIO = "alter table users drop bio"
 WIPE = "update users set bio = null"
 LOCK = "lock users; "  # UPDATE and then ALTER can deadlock with a writer, whatever keeps the rows
 ROUTES = {
@@ -46,7 +64,7 @@ ROUTES = {
     "NOT IS NULL": Route("", [WIPE + " where not bio is null"]),
     "NULL had a meaning": Route("", ["update users set closed = '2020-01-01'"]),
     "delete": Route("", ["delete from users where id > 10"]),
-    "upsert": Route("", ["insert into users (id) select id from users on conflict (id) do update set bio = excluded.bio"]),
+    "upsert": Route("", ["insert into users (id) select id from users where id < 500 on conflict (id) do update set bio = excluded.bio"]),
     "merge": Route(
         "",
         [
@@ -76,7 +94,8 @@ ROUTES = {
         ["delete from posts where id < 9"],
     ),
     "deferred trigger": Route(
-        SIDE + trigger("after delete on users initially deferred", "delete from side", "constraint"), ["delete from users where id = 1"]
+        SIDE + trigger("after delete on users initially deferred", "delete from side where OLD.id = 1", "constraint"),
+        ["delete from users where id = 1"],
     ),
     "nested order": Route(
         SIDE + trigger("after update on side", "update side set n = 99 where id = 2 and NEW.id = 1 and NEW.n = 0"),
@@ -115,7 +134,7 @@ ROUTES = {
     "table renamed": Route(SIDE, ["alter table side rename to aside", "delete from aside"], [0]),
     "disable trigger": Route("", ["alter table users disable trigger user", WIPE, "alter table users enable trigger user"]),
     "set role": Route("", ["set local role APPLICATION", WIPE]),
-    "row security": Route("alter table users enable row level security; create policy p on users using (id < 30);", [WIPE]),
+    "row security": Route("alter table users enable row level security; create policy p on users using (id < 30 or id > 500);", [WIPE]),
     "types": Route(
         TYPES,
         [
@@ -181,6 +200,33 @@ ROUTES = {
     ),
     "no key, key added": Route(
         BAG, ["update bag set b = 'q'", "alter table bag add id serial primary key; alter table bag drop id", "update bag set a = 0"]
+    ),
+    "trigger inserts": Route(
+        PROFILES + trigger("after insert on users", "insert into profiles values (NEW.id)"),
+        ["delete from users where id between 20 and 99"],
+        writes=["update profiles set motto = 'app {new}' where user_id = {user}"],
+    ),
+    "trigger counts": Route(
+        COUNTED
+        + trigger(
+            "after insert or delete on notes",
+            "update users set notes = notes + case TG_OP when 'INSERT' then 1 else -1 end where id = coalesce(NEW.user_id, OLD.user_id)",
+        ),
+        [LOCK + "delete from notes where id <= 40", "delete from users where id between 30 and 39", WIPE + " where id < 9"],
+        writes=["insert into notes select {new}, id from users where id = {user}", "delete from notes where id = {user} + 40"] * 3,
+    ),
+    "moved, source dropped": Route(RAW, ["update users set raw = bio || '!', bio = null"], later=DROP_BIO, drops_source=True),
+    "copied, source dropped": Route(RAW, ["update users set raw = bio || '!'"], later=DROP_BIO, drops_source=True),
+    "moved to another table": Route(
+        PROFILES,
+        [LOCK + "update profiles set motto = bio from users where id = user_id", WIPE + " where id < 300"],
+        later=DROP_BIO,
+        drops_source=True,
+    ),
+    "widened, other column dropped": Route(
+        "update users set closed = '2020-01-01';",
+        ["update users set rank = rank * 10, bio = upper(bio)", "delete from users where id > 30"],
+        later="alter table users drop closed, alter id type bigint, alter rank type numeric(12, 2)",
     ),
     "odd names": Route(
         ODD_NAMES,
