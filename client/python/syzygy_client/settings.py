@@ -299,6 +299,11 @@ def keeps_session(options: Mapping[str, object], environ: Mapping[str, str]) -> 
     return _Source(ROUNDS, options, environ).flag("keeps_session")
 
 
+def lock_patience(options: Mapping[str, object], environ: Mapping[str, str]) -> float:
+    """From the setting ``SYZYGY``. The keeping triggers also need it in a project without a target."""
+    return _Source(ROUNDS, options, environ).duration("lock_patience", RoundSettings.lock_patience)
+
+
 def load_rounds(options: Mapping[str, object], environ: Mapping[str, str]) -> RoundSettings:
     """Like :func:`load`, for the setting ``SYZYGY``."""
     source = _Source(ROUNDS, options, environ)

@@ -125,7 +125,7 @@ class ReachTest(ObservedTest):
         self.change(fill, "for order in orders.all(): order.item_set.update(name='')", atomic=False)
         with self.postgres.connect(self.shop.database) as writer:
             writer.execute("BEGIN; LOCK shop_item IN ROW EXCLUSIVE MODE")
-            self.assert_refused_before_the_start("shop_item: the table stayed locked", SYZYGY_LOCK_PATIENCE="100ms")
+            self.assert_refused_before_the_start("shop_item: the table stayed locked", SYZYGY_LOCK_PATIENCE="100ms", **UNFENCED)
         self.assertIn("kept 120 changed rows", self.manage("migrate", **REQUIRE))
 
     def test_busy_tables_share_one_deadline_for_arming_and_one_for_removal(self):

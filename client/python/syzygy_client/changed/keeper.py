@@ -1,10 +1,12 @@
 """The changed rows of one ``migrate`` command: which migrations keep them, what it says about them, and what earlier runs have left."""
 
 import json
+import os
 import shlex
 from contextlib import contextmanager
 from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional
 
+from django.conf import settings
 from django.db import DatabaseError, InterfaceError, migrations
 from django.db.migrations.state import ProjectState
 
@@ -15,7 +17,7 @@ from ..dropped.problems import listed
 from ..errors import ConfigurationError
 from ..fence import words_of
 from ..first_deployment import application_tables
-from ..settings import RoundSettings
+from ..settings import ROUNDS, RoundSettings, lock_patience
 from ..shared_statements import query
 from ..suggestion import target_flags
 from .forecast import added_columns, forecast
@@ -41,7 +43,10 @@ class ChangeKeeper:
         defaults = rounds or RoundSettings
         self._connection, self._rounds, self._say, self._warn = connection, rounds, say, warn
         self._db, self._config = Postgres(connection, defaults.application), config.load(options)
-        self._terms = Terms(self._config, defaults.lock_timeout or RoundSettings.lock_timeout, defaults.lock_patience, warn)
+        patience = defaults.lock_patience
+        if rounds is None and self._config.keeps_changes:
+            patience = lock_patience(getattr(settings, ROUNDS, None) or {}, os.environ)
+        self._terms = Terms(self._config, defaults.lock_timeout or RoundSettings.lock_timeout, patience, warn)
         self._keeps: Optional[bool] = None  # decided at the first migration
         self._has_tidied = self._has_idle_triggers = False
         self._previous: Any = None  # the migration that this command has last applied
