@@ -44,8 +44,14 @@ Exit install(const Context& context, const GuardArgs& args, applier::Target& tar
     print_result(s, {{"sql", sql}}, sql);
     return kExitOk;
   }
+  const bool had_tables = SYZYGY_TRY(or_exit(kExitDatabase, without_reason(target.snapshot()))).prepared;
   SYZYGY_TRY(or_exit(kExitDatabase, without_reason(target.prepare())));
   SYZYGY_TRY(or_exit(kExitDatabase, without_reason(target.install_ddl_guard(guard, actor_of(s), s.reason))));
+  if (!had_tables) {
+    context.reporter.warn(
+        "this command has created Syzygy's tables, so they belong to the superuser. If another role migrates, run "
+        "syzygy doctor as that role, and then the GRANT statements that it prints");
+  }
   return show(context, target);
 }
 

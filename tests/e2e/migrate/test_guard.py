@@ -2,12 +2,13 @@
 
 import json
 import os
+import re
 import subprocess
 import unittest
 from typing import Dict
 
 from ..support.pooler import Pooler
-from ..support.postgres import superuser_url
+from ..support.postgres import administer, superuser_url
 from ..support.processes import wait_until
 from ..support.site import CliTest, Ended, Site, syzygy
 
@@ -121,6 +122,16 @@ class Guard(CliTest):
         run = syzygy("guard", "remove", "--database", site.database)
         self.assertEqual(run.code, 66, run.err)
         self.assertIn("superuser", run.err)
+
+    def test_a_guard_before_the_first_migration_warns_that_the_owner_is_locked_out(self) -> None:
+        site = self.site(True, m0001_users=USERS)
+        install = ("guard", "install", "--database", superuser_url(site.database))
+        self.assertIn("run syzygy doctor as that role", syzygy(*install).err)
+        self.assertEqual(site.alone().code, 66)
+        doctor = syzygy("doctor", "--database", site.database, "--target", site.target, "--daemon", site.daemon.grpc)
+        administer(site.database, "; ".join(re.findall("GRANT .*", doctor.out)))
+        self.assertEqual(site.alone().code, 0)
+        self.assertEqual(syzygy(*install).err, "")
 
     def test_where_it_cannot_be(self) -> None:
         lite = syzygy("guard", "install", "--database", self.site().database)
