@@ -29,7 +29,7 @@ class Cost(ChangesTest):
     def migrate_and_pause(self, text, during_pause, *flags, said=()):
         """Calls the function with the step's process ID, once all of its statements have run."""
         waiting = "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted"
-        with self.postgres.connect(self.database) as holder, ThreadPoolExecutor() as pool:
+        with self.postgres.connect(self.database, self.owner) as holder, ThreadPoolExecutor() as pool:
             with holder.transaction():
                 holder.execute("SELECT pg_advisory_xact_lock(7)")
                 run = pool.submit(self.migrate, POST + text + PAUSE, *flags, said=said)
@@ -74,7 +74,7 @@ class Cost(ChangesTest):
 
     def test_busy_tables_share_one_deadline_and_a_free_one_is_kept(self):
         self.migrate(SHOPS + USERS)
-        with self.postgres.connect(self.database) as writer, writer.transaction():
+        with self.postgres.connect(self.database, self.owner) as writer, writer.transaction():
             writer.execute(WRITERS)
             ended = self.migrate(POST + CASCADE + WIPE, "--lock-timeout", "600ms", "--lock-patience", "3s", said=[KEPT])
         self.assertEqual(set(self.long_waits(ended)), {"shops"})
@@ -82,7 +82,7 @@ class Cost(ChangesTest):
     def test_removals_share_one_deadline(self):
         self.migrate(SHOPS + USERS)
         flags = ("--lock-timeout", "600ms", "--lock-patience", "2s")
-        with self.postgres.connect(self.database) as writer, writer.transaction():
+        with self.postgres.connect(self.database, self.owner) as writer, writer.transaction():
             _, ended = self.migrate_and_pause(CASCADE + WIPE, lambda _: writer.execute(WRITERS), *flags, said=["could not remove"])
         self.assertEqual((set(self.long_waits(ended)), self.triggers()), ({"shops"}, ["A"] * 4))
         self.assertEqual(ended.err.count(KEPT), 1)
