@@ -82,6 +82,25 @@ class Rehearsal(ProjectTest):
         self.assertEqual(locks, [("pre_deploy", strong), ("pre_deploy", None), ("post_deploy", strong), ("post_deploy", strong)])
         self.assertTrue(all(step["wal_bytes"] > 0 and not step["caveats"] for step in steps), steps)
 
+    def test_a_managed_server_that_refuses_the_wal_position_and_the_subscriptions(self):
+        self.app.administer(
+            "REVOKE ALL ON FUNCTION pg_current_wal_insert_lsn FROM PUBLIC; REVOKE ALL ON pg_subscription FROM PUBLIC;"
+            "CREATE FOREIGN DATA WRAPPER nowhere; CREATE SERVER billing FOREIGN DATA WRAPPER nowhere"
+        )
+        self.write(m0002_wider=POST + "ALTER TABLE users ALTER n TYPE bigint;")
+        (step,) = self.steps(said=["foreign"])
+        users = tables_of(step)["users"]
+        self.assertEqual((users["lock"], users["rewritten"], step["wal_bytes"]), ("AccessExclusiveLock", True, None))
+
+    def test_a_proxy_that_keeps_the_session_can_be_declared(self):
+        proxy = Pooler(self.postgres, pool_mode="session")
+        self.addCleanup(proxy.close)
+        self.write(m0002_index=OUTSIDE + "CREATE INDEX CONCURRENTLY ON users (name);")
+        rehearse = ("migrate", "--rehearse", "--database")
+        self.ends(66, self.app.run(*rehearse, proxy.of(self.url)), "add keeps_session=true to the URL")
+        self.ends(66, self.app.run(*rehearse, proxy.of(self.url) + "?keeps_session=perhaps"), "write keeps_session=true")
+        self.ends(0, self.app.run(*rehearse, proxy.of(self.url) + "?keeps_session=true"), "0002")
+
     def test_a_lock_is_timed_from_its_statement_to_the_commit(self):
         self.write(
             m0002_m=POST + "SELECT pg_sleep(0.3); CREATE INDEX ON users (n); SELECT pg_sleep(0.1); CREATE TABLE new (id int);",
