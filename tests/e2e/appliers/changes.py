@@ -106,6 +106,7 @@ COMMENT = Change(
 UPGRADE = _then(_as_sql(_KEY_SQL, _HAS_KEY), COLUMN)
 UPGRADE_IN_ONE_STRING = _as_sql(f"DELETE FROM customers WHERE id < 0;\n{UPGRADE.sql}", UPGRADE.proof)
 UPGRADE_IN_A_BLOCK = _as_sql(_unless_key_exists(UPGRADE.sql), UPGRADE.proof)
+SKIPPED_BRANCH = _as_sql(f"DO $$ BEGIN IF false THEN {COLUMN.sql} END IF; END $$;", f"NOT {COLUMN.proof}")
 UPGRADE_AFTER_A_BLOCK = _then(_as_sql(_unless_key_exists(_KEY_SQL), _HAS_KEY), COLUMN)
 UPGRADE_AFTER_A_HANDLER = _then(_as_sql(_unless_key_exists(_KEY_SQL, "EXCEPTION WHEN OTHERS THEN NULL; "), _HAS_KEY), COLUMN)
 

@@ -119,6 +119,11 @@ def pg_dump(scene: Scene) -> None:
     assert dump.returncode == 0
 
 
+def endless_report(scene: Scene) -> None:
+    with scene.transaction(READ):
+        scene.run(patience=5 * SLOWNESS)
+
+
 def writes_during_build(scene: Scene) -> None:
     with scene.at_gate():
         scene.request("UPDATE events SET id = id")

@@ -51,6 +51,7 @@ UPGRADES = [
     _row("lock upgrade with a DO block: after", conditions.requests_read_and_then_write, changes.UPGRADE_AFTER_A_BLOCK, HOLDS, HOLDS, ABORTS, ABORTS),
     _row("lock upgrade with a DO block: after a handler", conditions.requests_read_and_then_write, changes.UPGRADE_AFTER_A_HANDLER,
          HOLDS, HOLDS, ABORTS, ABORTS),
+    _further("a DO block skips the branch that would lock", conditions.endless_report, changes.SKIPPED_BRANCH, HOLDS, HOLDS, HOLDS, HOLDS),
 ]
 
 TRAFFIC = [

@@ -210,12 +210,6 @@ class ApplierTest(unittest.TestCase):
         self.ended(shop, self.alone(shop, "shop", "0001"))
         self.assertEqual(shop.query(indexes), [])
 
-    def test_a_block_does_not_wait_for_the_table_of_a_branch_that_it_skips(self) -> None:
-        shop = self.shop({"0002_block": 'migrations.RunSQL("DO $$ BEGIN IF false THEN LOCK shop_order; END IF; END $$")'})
-        with self.postgres.connect(shop.database) as report:
-            report.execute("BEGIN; SELECT FROM shop_order")
-            self.ended(shop, self.alone(shop, SYZYGY_LOCK_PATIENCE="1s"))
-
     def test_a_refused_connection_applies_nothing(self) -> None:
         shop = self.shop({"0002_size": SIZE})
         self.ended(shop, self.alone(shop, SHOP_PORT=str(free_port())), 66)

@@ -87,7 +87,7 @@ def lines_for_typed(statement: TypedStatement, hint_name: str) -> List[str]:
         directive = Directive("backfill", [statement.triggers] * bool(statement.triggers), {})
     else:
         directive = Directive("verify-key" if statement.is_foreign_key else "verify", [], {"hint": hint_name} if statement.hint else {})
-    clauses = (keyword + clause.replace("\n", "\n@+") for keyword, clause in zip(_KEYWORDS[directive.name], statement))
+    clauses = (keyword + clause.replace("\n", "\n@+") for keyword, clause in zip(_KEYWORDS[directive.name], statement[:3]))
     return ("\n".join([f"@{directive}", *clauses]) + ";").split("\n")
 
 

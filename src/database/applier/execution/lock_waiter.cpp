@@ -10,6 +10,8 @@
 #include "applier/new_relations.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
+#include "migration/sql/keywords.h"
+#include "migration/sql/split_output.h"
 
 namespace syzygy::applier {
 namespace {
@@ -19,6 +21,7 @@ constexpr Duration kBriefRetryMax{250};
 
 constexpr Duration kBriefMax{1'000};  // shorter waits are not reported
 
+constexpr Duration kTrialWait{5};            // of an attempt that may not need the table that is held
 constexpr Duration kInterruptionMin{1'000};  // of autovacuum, with the server's default deadlock_timeout
 
 std::vector<std::string> transactions_of(const std::vector<db::LockHolder>& holders) {
@@ -49,6 +52,19 @@ void acquire_upgrades(std::vector<db::FoundLock>& found) {
   for (db::FoundLock& lock : found) {
     if (is_blocking(lock.mode) && upgraded.contains(lock.table)) lock.certain = true;
   }
+}
+
+// Whether it is a DO block whose locks may be those of a branch that does not run. A block that handles errors does not
+// count, because it could swallow a lock timeout.
+bool may_skip_its_locks(const migration::PlannedStep& step, std::size_t index) {
+  constexpr auto kDialect = migration::Dialect::kPostgres;
+  if (index >= step.analyses.size() || !step.analyses[index].is_block) return false;
+  const std::string& text = step.statements[index].text;
+  const auto handles_errors = [](const std::string& code) {
+    return std::ranges::count(migration::names_in(kDialect, code), "exception") > 0;
+  };
+  return !migration::is_split_block(text) &&
+         std::ranges::none_of(migration::string_values(kDialect, text), handles_errors);
 }
 
 // Why an attempt is repeated, in words and as a code.
@@ -104,6 +120,10 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
     const auto workers = may_interrupt ? take_workers(seen->holders) : std::vector<db::LockHolder>{};
     const auto wait = approach_.observe(db::since(began_), transactions_of(seen->holders));
     waited_ = waited_before + db::since(began);
+    if (approach_.has_long_holder() && !std::exchange(has_considered_trial_, true) && is_worth_a_trial(*locking)) {
+      budget_ = std::min(kTrialWait, options_.lock_timeout);
+      return {};
+    }
     if (!wait) {
       if (is_exhausted()) return refused(expired_error(seen->holders.front()));
       if (approach_.has_long_holder()) report_holders(seen->holders);
@@ -122,6 +142,23 @@ std::expected<void, Rejection> LockWaiter::wait_until_free() {
     }
   }
   return refused(stopped_error());
+}
+
+// Whether only the branches of DO blocks need the tables that are held, so that a brief attempt may succeed.
+bool LockWaiter::is_worth_a_trial(db::TableLocking& locking) {
+  const migration::PlannedStep& step = context_.step;
+  if (!step.step.atomic || attempts_ > 0) return false;
+  for (std::size_t i = 0; i < step.analyses.size(); ++i) {
+    if (sets_lock_timeout(step, i)) return false;
+  }
+  std::vector<db::FoundLock> needed;
+  std::ranges::copy_if(found_, std::back_inserter(needed), [&](const db::FoundLock& lock) {
+    return lock.certain || !is_blocking(lock.mode) || !may_skip_its_locks(step, request_.wanted[lock.wanted].statement);
+  });
+  if (needed.size() == found_.size()) return false;
+  const auto holders = locking.holders(needed);
+  // A lock that is granted here would still wait for a standby's report.
+  return holders && holders->empty() && session_.replicas().holders(found_, context_.progress).empty();
 }
 
 db::Sql<Duration> LockWaiter::interrupt_autovacuum(db::TableLocking& locking,

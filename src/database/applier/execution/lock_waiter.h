@@ -62,6 +62,7 @@ class LockWaiter {
   };
 
   db::Sql<db::LockSurvey> survey(db::TableLocking& locking);
+  bool is_worth_a_trial(db::TableLocking& locking);
   db::Sql<Duration> interrupt_autovacuum(db::TableLocking& locking, const std::vector<db::LockHolder>& workers);
   void continue_without_survey(const db::SqlError& error);
   void report_holders(const std::vector<db::LockHolder>& holders);
@@ -91,6 +92,7 @@ class LockWaiter {
   std::optional<std::size_t> last_refused_;  // the statement
   Attempt attempt_;
   bool reconnects_ = false;
+  bool has_considered_trial_ = false;
   bool costly_ = false;  // an attempt has worked for longer than the lock timeout before it was refused
   db::Approach approach_;
   const db::Steady::time_point began_ = db::Steady::now();
