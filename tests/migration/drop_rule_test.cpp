@@ -825,7 +825,10 @@ TEST(DropRule, OnlyACommentAboutTheCopyAnswersForIt) {
                              "-- syzygy:ignore " + rule + " because they are old\nALTER TABLE users DROP fax"})
         .objections();
   };
-  EXPECT_THAT(with("copy-loses-writes"), IsEmpty());
+  const auto remaining = with("copy-loses-writes");  // only the question about the marked file itself
+  ASSERT_EQ(remaining.size(), 1U);
+  EXPECT_EQ(remaining.front().rule, "missed-writes");
+  EXPECT_FALSE(remaining.front().stops_migrate);
   EXPECT_TRUE(with("dropped-data").at(0).stops_migrate);
 }
 

@@ -39,8 +39,10 @@ void check_missed_writes(const Action& action, const Subject& subject, Report& r
   if (is_in_use) kStaleFill.check(action, subject, found);
   if (is_in_use && corrects_rows_in_place(action, subject)) found.add("");
   if (found.empty() || is_followed_by_trigger(action, subject)) return;
-  // Split has asked about what it writes.
-  if (origin_of(subject.dialect, subject.script.text) != FileOrigin::kAuthor) return;
+  // Split has asked about what it writes. Its first version wrote no header, so only the block shows that.
+  if (origin_of(subject.dialect, subject.script.text) != FileOrigin::kAuthor ||
+      is_split_block(subject.statements[subject.index].text))
+    return;
   Report::Entry entry = std::move(found.take().back());
   entry.message = "this statement writes " + describe(action.object) + " only once, before the deployment";
   report.add(std::move(entry));
