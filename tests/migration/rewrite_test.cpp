@@ -346,7 +346,7 @@ TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
   ASSERT_TRUE(split) << split.error().message;
   ASSERT_EQ(split->parts.size(), 3U);
   EXPECT_FALSE(split->parts.front().up.contains("REFERENCES"));
-  EXPECT_TRUE(split->parts.back().up.contains("VALIDATE"));
+  EXPECT_EQ(split->parts[1].kind, StepKind::kVerifyKey);
 }
 
 TEST(Split, EachHalfHasItsSettings) {
