@@ -119,7 +119,8 @@ class LockWaitTest(unittest.TestCase):
 
         self.told = []
         database = mock.Mock()
-        database.raw = lambda sql, params=None, fetch=False: holders() if params else [(True,)]
+        database.raw = lambda sql, params=None, fetch=False: holders()
+        database.value = lambda sql: True  # this role may see the locks
         return LockWait(database, 0.01, 30.0, [TableLock("orders", ACCESS_EXCLUSIVE)], True, self.told.append)
 
     def test_the_holder_is_reported_until_the_table_is_free(self):
