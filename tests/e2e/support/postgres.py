@@ -17,7 +17,7 @@ from typing import Any, List, Optional, Tuple
 
 import psycopg
 
-from .processes import Process, ScratchDirectory, free_port, listens, wait_until
+from .processes import Process, ScratchDirectory, free_port, wait_until
 from .small_disk import SmallDisk
 
 OWNER = "postgres"
@@ -179,11 +179,10 @@ class Postgres:
 
         def serves() -> bool:
             self._process = self._serve(_binaries())
-            wait_until("PostgreSQL listens or ends", lambda: listens(self.port) or not self._process.running())
+            wait_until("PostgreSQL takes connections or ends", lambda: self._answers() or not self._process.running())
             return self._process.running()  # else a process of the killed server still holds its memory
 
         wait_until("PostgreSQL is back", serves)
-        wait_until("PostgreSQL takes connections", self._answers)
 
     def close(self) -> None:
         self._process.stop(signal.SIGINT)  # PostgreSQL's word for: now, but orderly
