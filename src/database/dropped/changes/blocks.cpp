@@ -38,7 +38,8 @@ std::string expand_block(std::string_view text, const std::string& work, const s
                                            {"{forecast}", std::string(kForecastSql)},
                                            {"{conflicts}", std::string(kConflictsSql)},
                                            {"{batch}", std::string(kBatchSql)}};
-  for (const std::string name : {"logged changes", "words in code", "type families", "surviving columns"})
+  for (const std::string name :
+       {"logged changes", "words in code", "type families", "surviving columns", "autovacuum yields within"})
     parts["{" + name + "}"] = db::expanded_sql(name);
   std::string sql(text);
   for (std::size_t open = sql.find('{'); open != std::string::npos; open = sql.find('{', open + 1)) {

@@ -36,13 +36,15 @@ begin
   end $body$;
 
   -- Returns the statements that enable them as they were. The first lock blocks no query, and waits until an autovacuum has yielded.
-  create function {work}_disable(triggers oid[]) returns text[] language plpgsql set lock_timeout = '3s' as $body$
+  -- The SET clause makes the function restore the caller's timeout.
+  create function {work}_disable(triggers oid[]) returns text[] language plpgsql set lock_timeout = '20ms' as $body$
   declare
     holders text := (select string_agg(distinct 'only ' || tgrelid::regclass, ', ') from pg_trigger where oid = any (triggers));
     enabled record;
     enabling text[] := '{}';
   begin
     if holders is null then return enabling; end if;
+    perform set_config('lock_timeout', (extract(epoch from {autovacuum yields within}) * 1000)::bigint::text, true);
     execute format('lock table %s in share update exclusive mode', holders);
     perform set_config('lock_timeout', '20ms', true);
     execute format('lock table %s in share row exclusive mode', holders);
