@@ -116,7 +116,9 @@ class CheckTest(BranchTest):
         self.assertNotRegex(said, "syzygy:stage|stages.override")
 
     def test_only_the_marker_that_works_is_offered(self):
-        said = self.check(UPDATE + "ALTER TABLE items ADD born date;\n")
+        addition = "ALTER TABLE items ADD born date;\n"
+        self.assertNotIn("syzygy:stage", self.check(UPDATE + addition))  # missed-writes would ask next
+        said = self.check("UPDATE items SET code = 'x' WHERE id = 1;\n" + addition)
         self.assertIn("-- syzygy:stage pre_deploy", said)
         self.assertNotRegex(said, 'syzygy:stage post_deploy|= "post_deploy"')
 
