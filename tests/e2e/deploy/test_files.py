@@ -50,6 +50,8 @@ class BinariesTest(unittest.TestCase):
         cls.daemon_flags = flags_in(help_of(os.environ["SYZYGYD"]))
 
     def check_command(self, where: str, command: List[str]) -> None:
+        if "--" in command:  # what follows is the program that `syzygy run` starts
+            command = command[: command.index("--")]
         used = {argument.split("=")[0] for argument in command if argument.startswith("--")}
         if os.path.basename(command[0]) == "syzygyd":
             self.assertLessEqual(used, self.daemon_flags, where)
@@ -79,7 +81,7 @@ class BinariesTest(unittest.TestCase):
                             command = command[4:]
                         self.check_command(f"{path} {container['name']}", command)
                         checked += 1
-        self.assertEqual(checked, 5)
+        self.assertEqual(checked, 6)
 
     def test_dockerfile(self) -> None:
         instructions = [line for line in read("Dockerfile").splitlines() if not line.startswith("#")]
