@@ -102,7 +102,7 @@ class Batches(DataChangeTest):
     def test_check_sends_a_file_with_a_marker_to_split_and_migrate_still_runs_it(self):
         (self.shop.root / SOURCE).write_text("-- syzygy:stage pre_deploy\n" + CENTS)
         self.ends(65, self.shop.run("check"), "syzygy split")
-        self.ends(0, self.shop.run("split"))
+        self.assertIn("[missed-writes]", self.ends(65, self.shop.run("split")).out)  # a marker does not answer that question
         self.assertEqual(self.kinds(), ["batches pre_deploy"])
         (self.shop.root / STEPS).unlink()
         self.ends(0, self.shop.run(*PRE_DEPLOY))
