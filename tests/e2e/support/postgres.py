@@ -146,6 +146,12 @@ class Postgres:
     def drop_database(self, name: str) -> None:
         """Ends its sessions, if it exists. The owner could not end an autovacuum worker."""
         self.administer(f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
+        # A launcher that was starting a worker there can keep the database in its schedule, and then starts no more workers.
+        # The server replaces an ended launcher. That delays the next visit, so it is done only where visits are frequent.
+        self.administer(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+            " WHERE backend_type = 'autovacuum launcher' AND current_setting('autovacuum_naptime') = '1s'"
+        )
 
     @property
     def url(self) -> str:
