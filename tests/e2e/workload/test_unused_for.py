@@ -200,7 +200,7 @@ class UnusedFor(StatisticsTest):
             run = self.start(site, "1h", *replica)
             self.says(run, f"127.0.0.1:{standby.port})")
         run.stop(signal.SIGTERM)
-        standby.kill()
+        standby.shut_down()  # after a crash, it would replay the WAL of the earlier tests again
         run = self.start(site, SHORT, *replica)
         self.says(run, "unreadable: ")
         self.assertIn("note", self.columns(site))
