@@ -277,6 +277,7 @@ _ADD = "ALTER TABLE items ADD COLUMN total int;\n"
 _ADD_WITH_DEFAULT = "ALTER TABLE items ADD COLUMN total int DEFAULT 0 NOT NULL;\n"
 _CONSTANT = "UPDATE items SET total = 7;\n"
 _COMPUTE = "UPDATE items SET total = price * 2;\n"
+_REPAIRED = "-- syzygy:ignore-file missed-writes because the next migration repeats the fill\n"
 _SUBQUERY = "UPDATE items SET total = (SELECT gross FROM rates WHERE rates.amount = items.price);\n"
 _JOIN = "UPDATE items SET total = rates.gross FROM rates WHERE rates.amount = items.price;\n"
 _RECOUNT = f"UPDATE items SET total = {Recount.price_sql};\n"
@@ -337,7 +338,7 @@ KINDS = {
     "lookup-small": WholeLookup(_ADD + _SMALL + _SUBQUERY + _REQUIRE, answers="--stage pre_deploy"),
     "lookup-later": Lookup(_ADD + _SUBQUERY, _REQUIRE, answers="--stage pre_deploy"),
     "required": RequiredOldColumn("UPDATE items SET total = price * 2 WHERE total IS NULL;\n" + _REQUIRE),
-    "required-later": RequiredAfterBackfillFile(_ADD, _BACKFILL + _COMPUTE, _REQUIRE),
+    "required-later": RequiredAfterBackfillFile(_ADD, _BACKFILL + _REPAIRED + _COMPUTE, _REQUIRE),
     "required-once": Once(_ADD + _COMPUTE, _REQUIRE, answers="--fill once"),
     "required-constant": RequiredConstant(_ADD + _CONSTANT, _REQUIRE),
     "recount": Recount(_ADD_WITH_DEFAULT + _RECOUNT, answers="--stage both"),
