@@ -571,7 +571,9 @@ def left_unfinished(mark: Begun) -> str:
 def _coded_blocker(blocker: Blocker) -> Message:
     if blocker.role == BREAK_GLASS_RUN:
         return coded("BLOCKED_BY_BREAK_GLASS", session=blocker.session)
-    return coded("BLOCKED_BY_APPLIER" if blocker.role else "BLOCKED", session=blocker.session)
+    if blocker.role:
+        return coded("BLOCKED_BY_APPLIER", session=blocker.session)
+    return coded("BLOCKED", session=blocker.session)
 
 
 def words_of(error: BaseException) -> str:
