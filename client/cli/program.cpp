@@ -12,7 +12,7 @@
 
 #include "client/cli/output/result.h"
 #include "client/cli/run/process_exit.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/postgres/postgres_parser.h"
 
 namespace syzygy::cli {
 namespace {

@@ -1,6 +1,6 @@
 // The readers of a backfill's statement, marker and stored cursor.
 #include "migration/source/backfill_marker.h"
-#include "migration/sql/batched_statement.h"
+#include "migration/sql/editing/batched_statement.h"
 #include "target.h"
 
 namespace syzygy::fuzz {

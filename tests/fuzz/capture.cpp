@@ -3,7 +3,7 @@
 
 #include "capture/recording.h"
 #include "migration/source/formats.h"
-#include "migration/sql/edits.h"
+#include "migration/sql/editing/edits.h"
 #include "target.h"
 
 namespace syzygy::fuzz {

@@ -1,7 +1,7 @@
 // The definitions that a database prints or stores, and the clauses that check --rows reads.
 #include <string>
 
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 #include "schema/compare.h"
 #include "schema/postgres_text.h"
 #include "schema/sqlite_text.h"

@@ -2,8 +2,8 @@
 #include <array>
 #include <string>
 
-#include "migration/sql/conflict_target.h"
-#include "migration/sql/row_copies.h"
+#include "migration/sql/editing/conflict_target.h"
+#include "migration/sql/uses/row_copies.h"
 #include "target.h"
 #include "verify/plan_facts.h"
 #include "verify/repair.h"

@@ -1,7 +1,7 @@
 // Workload files, and the statements in pg_stat_statements.
 #include "workload/workload.h"
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 #include "target.h"
 #include "workload/mentions.h"
 #include "workload/scrub.h"

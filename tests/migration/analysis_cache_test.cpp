@@ -1,10 +1,10 @@
-#include "migration/sql/analysis_cache.h"
+#include "migration/sql/uses/analysis_cache.h"
 
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/script_analysis.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,5 +1,5 @@
 // Which CHECK lets in all that another one does.
-#include "migration/sql/conditions.h"
+#include "migration/sql/postgres/conditions.h"
 
 #include <gtest/gtest.h>
 

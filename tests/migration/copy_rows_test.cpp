@@ -1,8 +1,8 @@
-#include "migration/sql/copy_rows.h"
+#include "migration/sql/text/copy_rows.h"
 
 #include <gtest/gtest.h>
 
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 namespace {

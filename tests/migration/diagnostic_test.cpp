@@ -6,7 +6,7 @@
 
 #include <random>
 
-#include "migration/sql/white_space.h"
+#include "migration/sql/text/white_space.h"
 
 namespace syzygy::migration {
 namespace {

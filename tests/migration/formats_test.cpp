@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "migration/source/project.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "tests/migration/refusal.h"
 #include "tests/migration/temporary_directory.h"
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "migration/sql/hidden_characters.h"
+#include "migration/sql/text/hidden_characters.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,5 +1,5 @@
 // A JSON text as a tree: what is read, and that any bytes give an answer.
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Which statements of a dump are told, and that the others mean the same.
-#include "migration/sql/deduplication.h"
+#include "migration/sql/analysis/deduplication.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "migration/schema/search_path.h"
-#include "migration/sql/clauses.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/clauses.h"
+#include "migration/sql/analysis/script_analysis.h"
 #include "migration/stage/classifier.h"
 #include "tests/migration/temporary_directory.h"
 

@@ -11,9 +11,9 @@
 
 #include "base/name.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/postgres_parser.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/postgres/postgres_parser.h"
+#include "migration/sql/text/lexer.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,5 +1,5 @@
 // Rebuilds of SQLite's tables, told by what they change.
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

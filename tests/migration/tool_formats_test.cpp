@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "migration/source/formats.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "tests/migration/refusal.h"
 #include "tests/migration/temporary_directory.h"
 

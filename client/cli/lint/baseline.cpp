@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "base/name.h"
 #include "base/text_decoding.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::cli {
 namespace {

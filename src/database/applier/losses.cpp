@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::applier {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "migration/source/step_identity.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::applier {
 namespace {

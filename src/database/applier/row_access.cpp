@@ -7,9 +7,9 @@
 
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/references.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::applier {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "applier/repeat.h"
 #include "migration/effects/effects.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::applier {
 namespace {

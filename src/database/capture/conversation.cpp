@@ -5,8 +5,8 @@
 
 #include "base/name.h"
 #include "db/quote.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::capture {
 namespace {

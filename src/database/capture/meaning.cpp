@@ -8,9 +8,9 @@
 #include "base/text.h"
 #include "migration/source/formats.h"
 #include "migration/source/recorded_reads.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::capture {
 namespace {

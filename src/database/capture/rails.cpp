@@ -7,7 +7,7 @@
 #include "capture/sources.h"
 #include "migration/source/formats.h"
 #include "migration/source/text.h"
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::capture {
 namespace {

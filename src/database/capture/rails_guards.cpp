@@ -6,7 +6,7 @@
 
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/existence_tests.h"
+#include "migration/sql/editing/existence_tests.h"
 
 namespace syzygy::capture {
 namespace {

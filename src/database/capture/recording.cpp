@@ -13,8 +13,8 @@
 #include "base/sha256.h"
 #include "migration/source/orm.h"
 #include "migration/source/recorded_reads.h"
-#include "migration/sql/edits.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/editing/edits.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::capture {
 namespace {

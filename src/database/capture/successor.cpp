@@ -11,8 +11,8 @@
 #include "migration/source/recorded_reads.h"
 #include "migration/source/text.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/edits.h"
-#include "migration/sql/white_space.h"
+#include "migration/sql/editing/edits.h"
+#include "migration/sql/text/white_space.h"
 
 namespace syzygy::capture {
 namespace {

@@ -10,7 +10,7 @@
 #include "db/pacing.h"
 #include "db/quote.h"
 #include "history/captured_table.h"
-#include "migration/sql/edits.h"
+#include "migration/sql/editing/edits.h"
 #include "scratch/server_guard.h"
 
 namespace syzygy::capture {

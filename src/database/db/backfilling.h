@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "db/connection.h"
-#include "migration/sql/batch_key.h"
+#include "migration/sql/editing/batch_key.h"
 
 namespace syzygy::db {
 

@@ -12,7 +12,7 @@
 #include "db/quote.h"
 #include "dropped/protection.h"
 #include "dropped/references.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 
 namespace syzygy::dropped {
 namespace {

@@ -6,7 +6,7 @@
 #include "db/backfilling.h"
 #include "db/quote.h"
 #include "history/ledger.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::history {
 namespace {

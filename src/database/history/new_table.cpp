@@ -8,7 +8,7 @@
 
 #include "base/step_order.h"
 #include "history/foreign/tool.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::history {
 namespace {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "migration/schema/names.h"
-#include "migration/sql/clause_text.h"
-#include "migration/sql/clauses.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/analysis/clauses.h"
+#include "migration/sql/editing/clause_text.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::rows {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "migration/effects/effects.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 
 namespace syzygy::rows {
 

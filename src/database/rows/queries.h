@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 #include "rows/constraints.h"
 #include "rows/tables.h"
 

@@ -1,7 +1,7 @@
 #include "rows/tables.h"
 
 #include "db/quote.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 #include "rows/constraints.h"
 
 namespace syzygy::rows {

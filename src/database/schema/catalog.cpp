@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "schema/sqlite_text.h"
 
 namespace syzygy::schema {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::schema {
 namespace {

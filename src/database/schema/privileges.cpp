@@ -9,7 +9,7 @@
 #include "db/quote.h"
 #include "db/split_support.h"
 #include "migration/sql/generated/backfill.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::schema {
 namespace {

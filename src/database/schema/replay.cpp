@@ -7,7 +7,7 @@
 
 #include "db/driver.h"
 #include "db/quote.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "schema/catalog.h"
 #include "scratch/migrator.h"
 #include "scratch/temporary_directory.h"

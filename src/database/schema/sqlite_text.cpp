@@ -6,7 +6,7 @@
 
 #include "base/join.h"
 #include "base/text.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::schema {
 namespace {

@@ -7,7 +7,7 @@
 #include "db/quote.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::schema {
 namespace {

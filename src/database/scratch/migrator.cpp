@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "db/quote.h"
-#include "migration/sql/edits.h"
+#include "migration/sql/editing/edits.h"
 #include "migration/sql/generated/backfill.h"
 #include "migration/sql/generated/validation.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/text/keywords.h"
 #include "scratch/isolation.h"
 #include "scratch/server_guard.h"
 

@@ -6,9 +6,9 @@
 
 #include "base/utf8.h"
 #include "db/quote.h"
-#include "migration/sql/conflict_target.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/row_copies.h"
+#include "migration/sql/editing/conflict_target.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/row_copies.h"
 
 namespace syzygy::verify {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 #include "migration/sql/postgres/tree.h"
 
 namespace syzygy::verify {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::verify {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/name.h"
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/script_analysis.h"
+#include "migration/sql/text/lexer.h"
 #include "workload/mentions.h"
 
 namespace syzygy::verify {

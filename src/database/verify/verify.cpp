@@ -8,7 +8,7 @@
 #include <tuple>
 #include <utility>
 
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "scratch/migrator.h"
 #include "verify/checker.h"
 

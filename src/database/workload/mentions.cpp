@@ -8,8 +8,8 @@
 #include "db/postgres/message.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/graph/code.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
 
 namespace syzygy::workload {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::workload {
 namespace {

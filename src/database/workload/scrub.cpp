@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/name.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::workload {
 namespace {

@@ -12,8 +12,8 @@
 #include "base/name.h"
 #include "base/sha256.h"
 #include "base/text_decoding.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/text/statements.h"
 #include "workload/scrub.h"
 
 namespace syzygy::workload {

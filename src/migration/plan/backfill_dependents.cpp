@@ -5,7 +5,7 @@
 
 #include "base/name.h"
 #include "migration/effects/effects.h"
-#include "migration/sql/batched_statement.h"
+#include "migration/sql/editing/batched_statement.h"
 #include "migration/sql/graph/code.h"
 #include "migration/sql/visit.h"
 

@@ -13,7 +13,7 @@
 #include "migration/plan/reach.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -1,6 +1,6 @@
 #include "migration/plan/backfills.h"
 
-#include "migration/sql/references.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration {
 

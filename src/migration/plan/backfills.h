@@ -11,8 +11,8 @@
 #include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/batched_statement.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/editing/batched_statement.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

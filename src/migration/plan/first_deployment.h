@@ -14,7 +14,7 @@
 
 #include "base/ids.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

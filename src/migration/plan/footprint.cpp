@@ -5,8 +5,8 @@
 #include <unordered_set>
 
 #include "migration/sql/generated/column_guard_text.h"
+#include "migration/sql/generated/split_output.h"
 #include "migration/sql/graph/code.h"
-#include "migration/sql/split_output.h"
 #include "migration/sql/visit.h"
 
 namespace syzygy::migration {

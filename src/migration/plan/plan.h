@@ -18,9 +18,9 @@
 #include "migration/plan/first_deployment.h"
 #include "migration/plan/suggestion.h"
 #include "migration/source/source.h"
+#include "migration/sql/analysis/shared_analyses.h"
 #include "migration/sql/graph/graph.h"
-#include "migration/sql/shared_analyses.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::migration {

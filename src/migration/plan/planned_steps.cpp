@@ -6,9 +6,9 @@
 
 #include "base/name.h"
 #include "migration/source/recorded_reads.h"
-#include "migration/sql/hidden_characters.h"
-#include "migration/sql/newer_syntax.h"
 #include "migration/sql/parser_version.h"
+#include "migration/sql/postgres/newer_syntax.h"
+#include "migration/sql/text/hidden_characters.h"
 
 namespace syzygy::migration::planning {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "migration/plan/footprint.h"
 #include "migration/plan/plan.h"
-#include "migration/sql/deduplication.h"
+#include "migration/sql/analysis/deduplication.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy::migration::planning {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/name.h"
+#include "migration/sql/generated/split_output.h"
 #include "migration/sql/graph/code.h"
-#include "migration/sql/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "migration/plan/planned_steps.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
 
 namespace syzygy::migration::planning {
 

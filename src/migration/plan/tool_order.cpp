@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::planning {
 namespace {

@@ -7,7 +7,7 @@
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 

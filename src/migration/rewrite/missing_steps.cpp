@@ -10,7 +10,7 @@
 #include "migration/rules/verdict/fixes.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -29,12 +29,12 @@
 #include "migration/rules/common/messages.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
-#include "migration/sql/copy_rows.h"
-#include "migration/sql/hidden_characters.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/readers.h"
-#include "migration/sql/split_output.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/readers.h"
+#include "migration/sql/analysis/sqlite_replay.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/copy_rows.h"
+#include "migration/sql/text/hidden_characters.h"
+#include "migration/sql/text/keywords.h"
 #include "migration/stage/context.h"
 
 namespace syzygy::migration {

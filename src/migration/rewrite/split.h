@@ -24,7 +24,7 @@
 #include "migration/source/source.h"
 #include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::migration {

@@ -24,7 +24,7 @@
 #include "migration/source/orm.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -6,10 +6,10 @@
 
 #include "base/text.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -5,8 +5,8 @@
 
 #include "migration/schema/builtin_types.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/column_substitution.h"
-#include "migration/sql/conditions.h"
+#include "migration/sql/editing/column_substitution.h"
+#include "migration/sql/postgres/conditions.h"
 #include "migration/sql/visit.h"
 
 namespace syzygy::migration {

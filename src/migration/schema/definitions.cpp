@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "migration/schema/schema.h"
-#include "migration/sql/column_substitution.h"
+#include "migration/sql/editing/column_substitution.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,7 +1,7 @@
 #include "migration/schema/replay.h"
 
 #include "migration/schema/search_path.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/script_analysis.h"
 
 namespace syzygy::migration {
 

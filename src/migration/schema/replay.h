@@ -8,7 +8,7 @@
 #include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

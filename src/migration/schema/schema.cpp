@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "migration/sql/conditions.h"
+#include "migration/sql/postgres/conditions.h"
 
 namespace syzygy::migration {
 namespace {

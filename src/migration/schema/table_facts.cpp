@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/join.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

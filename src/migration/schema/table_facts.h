@@ -8,7 +8,7 @@
 #include <string>
 
 #include "migration/schema/schema.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

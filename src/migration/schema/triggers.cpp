@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "migration/schema/schema.h"
-#include "migration/sql/split_output.h"
-#include "migration/sql/trigger_text.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {

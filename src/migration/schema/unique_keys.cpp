@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "migration/schema/table_indexes.h"
-#include "migration/sql/conditions.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/postgres/conditions.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "migration/schema/names.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::migration {
 

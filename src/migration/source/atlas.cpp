@@ -6,7 +6,7 @@
 #include "base/sha256.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,7 +1,7 @@
 #include "migration/source/backfill_marker.h"
 
 #include "base/name.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 

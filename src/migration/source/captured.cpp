@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "migration/sql/builtins.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

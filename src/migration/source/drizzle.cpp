@@ -6,8 +6,8 @@
 
 #include "base/name.h"
 #include "base/sha256.h"
-#include "migration/sql/json.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/postgres/json.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

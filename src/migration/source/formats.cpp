@@ -9,8 +9,8 @@
 #include "migration/source/markers.h"
 #include "migration/source/non_atomic.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/lexer.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -8,7 +8,7 @@
 #include "migration/source/directives.h"
 #include "migration/source/formats.h"
 #include "migration/source/shared_marker.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "migration/schema/replay.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/script_analysis.h"
-#include "migration/sql/typed_literals.h"
+#include "migration/sql/analysis/script_analysis.h"
+#include "migration/sql/text/lexer.h"
+#include "migration/sql/uses/typed_literals.h"
 
 namespace syzygy::migration {
 namespace {

@@ -7,8 +7,8 @@
 #include <span>
 
 #include "migration/source/step_work.h"
-#include "migration/sql/shared_analyses.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/analysis/shared_analyses.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -26,7 +26,7 @@
 #include "migration/source/step_work.h"
 #include "migration/sql/dialect.h"
 #include "migration/sql/generated/reverse.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -19,8 +19,8 @@
 #include "migration/source/step_identity.h"
 #include "migration/source/steps_sections.h"
 #include "migration/source/text.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/white_space.h"
+#include "migration/sql/text/lexer.h"
+#include "migration/sql/text/white_space.h"
 
 namespace syzygy::migration {
 namespace {

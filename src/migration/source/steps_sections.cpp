@@ -9,7 +9,7 @@
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
 #include "migration/source/steps_folding.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -1,17 +1,17 @@
-# postgres/ reads PostgreSQL's statements from their trees, one file for each family. generated/ recognises the SQL that split writes.
-syzygy_library(syzygy_migration_sql action.cpp lock_mode.cpp object_name.cpp
-  builtins.cpp clauses.cpp detail.cpp dialect.cpp hidden_characters.cpp json.cpp lexer.cpp analysis.cpp newer_syntax.cpp postgres_analysis.cpp postgres_parser.cpp
-  conditions.cpp deduplication.cpp sqlite_analysis.cpp sqlite_replay.cpp statements.cpp
-  clause_text.cpp column_substitution.cpp copy_rows.cpp keywords.cpp
-  batched_statement.cpp references.cpp
-  generated/backfill.cpp generated/legacy_swap.cpp generated/pattern.cpp generated/validation.cpp
-  postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/data.cpp postgres/definitions.cpp postgres/names.cpp postgres/rights.cpp postgres/rows.cpp
-  postgres/definition_text.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
-  conflict_target.cpp edits.cpp positional_use.cpp row_copies.cpp split_output.cpp own_conditions.cpp update_text.cpp
-  analysis_cache.cpp row_expression.cpp row_lookup.cpp typed_literals.cpp trigger_text.cpp row_writes.cpp generated/moved_columns.cpp
-  batch_key.cpp white_space.cpp existence_tests.cpp table_copy.cpp generated/guarded_fills.cpp generated/child_fill.cpp dynamic_sql.cpp
-  rematch_query.cpp
-  name_uses.cpp)
+# The folders are listed from the lowest layer up; docs/contributing/architecture.md says what each is for.
+syzygy_library(syzygy_migration_sql action.cpp builtins.cpp detail.cpp dialect.cpp lock_mode.cpp object_name.cpp
+  text/copy_rows.cpp text/hidden_characters.cpp text/keywords.cpp text/lexer.cpp text/statements.cpp text/white_space.cpp
+  postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/conditions.cpp postgres/data.cpp postgres/definition_text.cpp
+  postgres/definitions.cpp postgres/json.cpp postgres/names.cpp postgres/newer_syntax.cpp postgres/postgres_parser.cpp postgres/rights.cpp
+  postgres/rows.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
+  uses/analysis_cache.cpp uses/dynamic_sql.cpp uses/own_conditions.cpp uses/positional_use.cpp uses/references.cpp uses/row_copies.cpp
+  uses/row_writes.cpp uses/table_copy.cpp uses/trigger_text.cpp uses/typed_literals.cpp
+  editing/batch_key.cpp editing/batched_statement.cpp editing/clause_text.cpp editing/column_substitution.cpp editing/conflict_target.cpp
+  editing/edits.cpp editing/existence_tests.cpp editing/rematch_query.cpp editing/row_expression.cpp editing/row_lookup.cpp editing/update_text.cpp
+  generated/backfill.cpp generated/child_fill.cpp generated/guarded_fills.cpp generated/legacy_swap.cpp generated/moved_columns.cpp
+  generated/pattern.cpp generated/split_output.cpp generated/validation.cpp
+  analysis/analysis.cpp analysis/clauses.cpp analysis/deduplication.cpp analysis/name_uses.cpp analysis/postgres_analysis.cpp
+  analysis/sqlite_analysis.cpp analysis/sqlite_replay.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite3::SQLite3)
 
 syzygy_library(syzygy_migration_graph graph/code.cpp graph/graph.cpp)

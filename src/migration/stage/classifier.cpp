@@ -9,8 +9,8 @@
 
 #include "base/escaping.h"
 #include "migration/schema/types.h"
-#include "migration/sql/conditions.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
+#include "migration/sql/postgres/conditions.h"
 #include "migration/sql/visit.h"
 #include "migration/stage/lookahead.h"
 

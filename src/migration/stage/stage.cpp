@@ -4,7 +4,7 @@
 
 #include "migration/source/files.h"
 #include "migration/source/order.h"
-#include "migration/sql/deduplication.h"
+#include "migration/sql/analysis/deduplication.h"
 #include "migration/stage/context.h"
 #include "migration/stage/deduplicated_stage.h"
 

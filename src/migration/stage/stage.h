@@ -23,7 +23,7 @@
 #include "base/result.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "migration/stage/classifier.h"
 
 namespace syzygy::migration {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/text.h"
-#include "migration/sql/batched_statement.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/editing/batched_statement.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -15,7 +15,7 @@
 #include "base/result.h"
 #include "migration/source/source.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "migration/sql/analysis.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/postgres/postgres_parser.h"
 
 namespace syzygy::migration {
 namespace {

@@ -9,8 +9,8 @@
 #include "migration/source/shared_marker.h"
 #include "migration/source/step_identity.h"
 #include "migration/source/steps.h"
-#include "migration/sql/deduplication.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/analysis/deduplication.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "migration/plan/plan.h"
 #include "migration/rules/diagnostics/diagnostic.h"
-#include "migration/sql/name_uses.h"
+#include "migration/sql/analysis/name_uses.h"
 
 namespace syzygy::migration {
 

@@ -24,7 +24,7 @@
 #include "migration/source/project_orm.h"
 #include "migration/source/steps.h"
 #include "migration/source/text.h"
-#include "migration/sql/analysis_cache.h"
+#include "migration/sql/uses/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
 #include "workflow/check/java_checks.h"
 #include "workflow/check/merged_checks.h"

@@ -12,7 +12,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/steps.h"
-#include "migration/sql/white_space.h"
+#include "migration/sql/text/white_space.h"
 #include "workflow/check/merged_directory.h"
 #include "workflow/project.h"
 #include "workflow/text/suggested_command.h"

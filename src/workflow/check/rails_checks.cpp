@@ -12,7 +12,7 @@
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 #include "workflow/check/git.h"
 
 namespace syzygy::workflow {

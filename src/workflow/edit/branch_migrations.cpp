@@ -8,7 +8,7 @@
 #include "migration/source/amended_files.h"
 #include "migration/source/amendment.h"
 #include "migration/source/steps.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "workflow/check/stale_steps.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"

@@ -7,7 +7,7 @@
 
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
 #include "workflow/check/working_catalog.h"
 #include "workflow/database_access.h"
 #include "workflow/edit/obstacles.h"

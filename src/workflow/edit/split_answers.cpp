@@ -14,7 +14,7 @@
 #include "migration/rewrite/questions/stage_answers.h"
 #include "migration/rewrite/sql/reverse_expressions.h"
 #include "migration/rewrite/write/steps_binding.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 #include "workflow/project.h"
 
 namespace syzygy::workflow {

@@ -13,7 +13,7 @@
 #include "migration/rules/verdict/client_rules.h"
 #include "migration/source/project_orm.h"
 #include "migration/source/text.h"
-#include "migration/sql/white_space.h"
+#include "migration/sql/text/white_space.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/escaping.h"
 #include "db/driver.h"
-#include "migration/sql/split_output.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/statements.h"
 #include "workflow/edit/obstacles.h"
 #include "workflow/pending/migrations.h"
 

@@ -7,7 +7,7 @@
 
 #include "db/pacing.h"
 #include "migration/source/order.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/usage_report.h"

@@ -8,7 +8,7 @@
 #include "base/kill_point.h"
 #include "migration/source/step_identity.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 #include "workflow/pending/local_database.h"
 #include "workflow/run/direct.h"
 #include "workflow/run/dropped_data.h"

@@ -11,7 +11,7 @@
 #include "migration/source/amendment.h"
 #include "migration/source/formats.h"
 #include "migration/sql/analysis.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::workflow {
 namespace {

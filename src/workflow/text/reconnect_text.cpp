@@ -4,7 +4,7 @@
 
 #include "base/escaping.h"
 #include "base/join.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::workflow {
 namespace {

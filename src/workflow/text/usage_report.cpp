@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/name.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "workflow/text/messages.h"
 
 namespace syzygy::workflow {

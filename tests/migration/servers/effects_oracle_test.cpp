@@ -16,7 +16,7 @@
 #include "db/driver.h"
 #include "db/table_locks.h"
 #include "migration/effects/effects.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "tests/migration/servers/effects_statements.h"
 #include "tests/paths.h"
 #include "tests/support/postgres.h"

@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "base/join.h"
 #include "db/quote.h"
-#include "migration/sql/own_conditions.h"
+#include "migration/sql/uses/own_conditions.h"
 
 namespace syzygy::applier {
 namespace {

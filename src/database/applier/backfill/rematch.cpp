@@ -10,7 +10,7 @@
 #include "base/escaping.h"
 #include "base/join.h"
 #include "db/backfilling.h"
-#include "migration/sql/rematch_query.h"
+#include "migration/sql/editing/rematch_query.h"
 
 namespace syzygy::applier {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "db/quote.h"
 #include "migration/sql/generated/child_fill.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::applier {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::applier {
 namespace {

@@ -10,7 +10,7 @@
 #include "db/quote.h"
 #include "migration/source/step_identity.h"
 #include "migration/source/steps_file.h"
-#include "migration/sql/hidden_characters.h"
+#include "migration/sql/text/hidden_characters.h"
 
 namespace syzygy::applier {
 namespace {

@@ -10,8 +10,8 @@
 #include "applier/new_relations.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::applier {
 namespace {

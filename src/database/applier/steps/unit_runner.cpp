@@ -8,7 +8,7 @@
 #include "applier/statements.h"
 #include "applier/steps/partition_indexes.h"
 #include "db/counting.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::applier {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "db/postgres/message.h"
 #include "db/quote.h"
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::db {
 namespace {

@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "db/counts.h"
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::db {
 

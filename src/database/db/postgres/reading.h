@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::db::reading {
 

@@ -10,7 +10,7 @@
 #include "db/pacing.h"
 #include "db/postgres/session_reuse.h"
 #include "db/quote.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::db {
 namespace {

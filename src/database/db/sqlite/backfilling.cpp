@@ -7,7 +7,7 @@
 
 #include "base/join.h"
 #include "db/quote.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::db {
 namespace {

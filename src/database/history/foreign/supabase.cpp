@@ -1,7 +1,7 @@
 // Supabase: a row for each version, with the name and the statements, from which its CLI can write the file again.
 #include "base/text.h"
 #include "history/foreign/tool.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::history {
 namespace {

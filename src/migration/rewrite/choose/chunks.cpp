@@ -5,8 +5,8 @@
 
 #include "base/text.h"
 #include "migration/source/formats.h"
-#include "migration/sql/lexer.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "migration/sql/dialect.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -8,8 +8,8 @@
 #include "migration/schema/builtin_types.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
-#include "migration/sql/clause_text.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/editing/clause_text.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "base/text.h"
 #include "migration/rewrite/piece.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/readers.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/analysis/readers.h"
+#include "migration/sql/editing/update_text.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -9,8 +9,8 @@
 #include "migration/rewrite/choose/chunks.h"
 #include "migration/rewrite/questions/refusal.h"
 #include "migration/schema/replay.h"
-#include "migration/sql/readers.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/readers.h"
+#include "migration/sql/analysis/script_analysis.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy::migration {

@@ -10,8 +10,8 @@
 #include "migration/schema/types.h"
 #include "migration/source/checkpoints.h"
 #include "migration/source/steps_file.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/references.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration {
 namespace {

@@ -11,7 +11,7 @@
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/replay.h"
-#include "migration/sql/edits.h"
+#include "migration/sql/editing/edits.h"
 
 namespace syzygy::migration {
 namespace {

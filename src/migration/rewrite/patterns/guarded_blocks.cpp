@@ -4,7 +4,7 @@
 #include <expected>
 
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/sql/existence_tests.h"
+#include "migration/sql/editing/existence_tests.h"
 
 namespace syzygy::migration {
 namespace {

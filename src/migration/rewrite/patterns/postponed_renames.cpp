@@ -9,8 +9,8 @@
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/deparse.h"
-#include "migration/sql/column_substitution.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/editing/column_substitution.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -11,8 +11,8 @@
 #include "migration/schema/types.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/white_space.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/text/white_space.h"
 
 namespace syzygy::migration {
 namespace {

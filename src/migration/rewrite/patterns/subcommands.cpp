@@ -6,7 +6,7 @@
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/linter/ignore.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

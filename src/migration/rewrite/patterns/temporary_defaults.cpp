@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "migration/rewrite/patterns/patterns.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -7,9 +7,9 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/own_conditions.h"
-#include "migration/sql/references.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/own_conditions.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration::recipes {
 namespace {

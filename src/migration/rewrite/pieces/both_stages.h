@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "migration/rewrite/context.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/update_text.h"
 
 namespace syzygy::migration::recipes {
 

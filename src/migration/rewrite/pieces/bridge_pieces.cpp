@@ -14,7 +14,7 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "migration/rewrite/context.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/update_text.h"
 
 namespace syzygy::migration::recipes {
 

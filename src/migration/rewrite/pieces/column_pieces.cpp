@@ -5,10 +5,10 @@
 #include "base/shell.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
-#include "migration/sql/edits.h"
-#include "migration/sql/own_conditions.h"
+#include "migration/sql/editing/edits.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/uses/own_conditions.h"
 
 namespace syzygy::migration::recipes {
 

@@ -13,8 +13,8 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/update_text.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -9,7 +9,7 @@
 #include "migration/rewrite/patterns/enum_replacement.h"
 #include "migration/rules/common/type_family.h"
 #include "migration/schema/types.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -10,8 +10,8 @@
 #include "migration/rewrite/pieces/required_fills.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/schema/unique_keys.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/row_lookup.h"
+#include "migration/sql/editing/row_lookup.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

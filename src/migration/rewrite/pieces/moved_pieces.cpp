@@ -17,8 +17,8 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"
 #include "migration/source/formats.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/row_expression.h"
+#include "migration/sql/editing/row_expression.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -9,8 +9,8 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/schema/replay.h"
-#include "migration/sql/conditions.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/update_text.h"
+#include "migration/sql/postgres/conditions.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -9,7 +9,7 @@
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/rules/verdict/verdict.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

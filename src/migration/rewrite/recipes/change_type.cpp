@@ -18,8 +18,8 @@
 #include "migration/rules/fails_release/text_to_enum.h"
 #include "migration/schema/types.h"
 #include "migration/source/orm_facts.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

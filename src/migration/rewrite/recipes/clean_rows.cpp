@@ -15,9 +15,9 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/fails_release/broad_cleanup.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/own_conditions.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/update_text.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/own_conditions.h"
 
 namespace syzygy::migration::recipes {
 namespace {

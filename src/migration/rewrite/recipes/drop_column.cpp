@@ -11,7 +11,7 @@
 #include "migration/rewrite/sql/bridge.h"
 #include "migration/source/orm_facts.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

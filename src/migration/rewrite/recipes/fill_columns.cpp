@@ -10,7 +10,7 @@
 #include "migration/rewrite/pieces/constant_fills.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rules/fails_release/stale_fill.h"
-#include "migration/sql/references.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration::recipes {
 namespace {

@@ -8,7 +8,7 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/table_bridge.h"
 #include "migration/rules/drops/declarations.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::recipes {
 namespace {

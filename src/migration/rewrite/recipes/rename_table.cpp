@@ -6,7 +6,7 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
 #include "migration/source/orm_facts.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::recipes {
 namespace {

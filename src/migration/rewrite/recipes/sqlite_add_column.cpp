@@ -2,8 +2,8 @@
 #include "base/name.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/recipes/recipes.h"
-#include "migration/sql/clause_text.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
+#include "migration/sql/editing/clause_text.h"
 
 namespace syzygy::migration::recipes {
 namespace {

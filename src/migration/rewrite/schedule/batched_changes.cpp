@@ -8,7 +8,7 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/unique_keys.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy::migration {

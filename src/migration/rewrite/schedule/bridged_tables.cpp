@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "migration/schema/replay.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

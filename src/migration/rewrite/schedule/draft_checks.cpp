@@ -10,8 +10,8 @@
 #include "migration/rewrite/schedule/opened_rows.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/rules/fails_release/broad_cleanup.h"
+#include "migration/sql/analysis/readers.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/readers.h"
 #include "migration/stage/lookahead.h"
 
 namespace syzygy::migration {

@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "migration/sql/keywords.h"
-#include "migration/sql/references.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration {
 namespace {

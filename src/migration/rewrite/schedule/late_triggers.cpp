@@ -9,7 +9,7 @@
 
 #include "migration/rewrite/schedule/bridged_tables.h"
 #include "migration/rules/common/messages.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

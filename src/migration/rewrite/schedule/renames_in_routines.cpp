@@ -8,10 +8,10 @@
 
 #include "migration/rewrite/schedule/bridged_tables.h"
 #include "migration/rewrite/schedule/schedule.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/positional_use.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/positional_use.h"
 
 namespace syzygy::migration {
 namespace {

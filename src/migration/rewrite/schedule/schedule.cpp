@@ -6,7 +6,7 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/escaping.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/source/formats.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -12,8 +12,8 @@
 #include "migration/source/formats.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/postgres/columns.h"
+#include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
-#include "migration/sql/postgres_parser.h"
 
 namespace syzygy::migration {
 namespace {

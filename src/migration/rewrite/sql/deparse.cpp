@@ -13,8 +13,8 @@
 #include "base/sha256.h"
 #include "base/utf8.h"
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/postgres/postgres_parser.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -14,8 +14,8 @@
 #include "migration/rules/common/messages.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
-#include "migration/sql/clause_text.h"
-#include "migration/sql/row_expression.h"
+#include "migration/sql/editing/clause_text.h"
+#include "migration/sql/editing/row_expression.h"
 
 namespace syzygy::migration {
 namespace {

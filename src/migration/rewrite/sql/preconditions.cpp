@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rewrite/sql/swap.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

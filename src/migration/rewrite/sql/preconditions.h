@@ -12,7 +12,7 @@
 
 #include "migration/rewrite/sql/conversion.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/positional_use.h"
+#include "migration/sql/uses/positional_use.h"
 
 namespace syzygy::migration {
 

@@ -12,9 +12,9 @@
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/row_expression.h"
-#include "migration/sql/update_text.h"
+#include "migration/sql/editing/row_expression.h"
+#include "migration/sql/editing/update_text.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/join.h"
 #include "migration/rewrite/sql/deparse.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -9,7 +9,7 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/source/formats.h"
-#include "migration/sql/readers.h"
+#include "migration/sql/analysis/readers.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy::migration {

@@ -12,7 +12,7 @@
 #include "migration/source/drizzle.h"
 #include "migration/source/markers.h"
 #include "migration/source/shared_marker.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -10,7 +10,7 @@
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/replay.h"
 #include "migration/schema/table_facts.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

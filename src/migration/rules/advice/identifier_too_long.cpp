@@ -1,7 +1,7 @@
 #include "base/utf8.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

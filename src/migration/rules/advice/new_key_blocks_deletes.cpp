@@ -2,7 +2,7 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

@@ -7,8 +7,8 @@
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/table_indexes.h"
-#include "migration/sql/batch_key.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/editing/batch_key.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "migration/rules/rule.h"
-#include "migration/sql/batched_statement.h"
+#include "migration/sql/editing/batched_statement.h"
 
 namespace syzygy::migration {
 

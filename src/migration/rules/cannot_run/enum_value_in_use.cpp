@@ -3,8 +3,8 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

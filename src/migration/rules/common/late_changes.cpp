@@ -9,7 +9,7 @@
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
 #include "migration/source/steps.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -7,9 +7,9 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
-#include "migration/sql/batched_statement.h"
-#include "migration/sql/edits.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/editing/batched_statement.h"
+#include "migration/sql/editing/edits.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {

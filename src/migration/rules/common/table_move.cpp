@@ -8,7 +8,7 @@
 #include "base/join.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/unique_keys.h"
-#include "migration/sql/table_copy.h"
+#include "migration/sql/uses/table_copy.h"
 
 namespace syzygy::migration {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "base/plan.h"
 #include "base/result.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

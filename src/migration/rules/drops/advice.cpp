@@ -12,7 +12,7 @@
 #include "migration/rules/drops/successors.h"
 #include "migration/rules/rules.h"
 #include "migration/source/steps.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

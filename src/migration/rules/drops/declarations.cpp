@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/script_analysis.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

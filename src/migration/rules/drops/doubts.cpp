@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "migration/rules/drops/programs.h"
-#include "migration/sql/trigger_text.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

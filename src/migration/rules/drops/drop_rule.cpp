@@ -13,7 +13,7 @@
 #include "migration/rules/drops/history.h"
 #include "migration/rules/linter/step_origins.h"
 #include "migration/source/steps.h"
-#include "migration/sql/deduplication.h"
+#include "migration/sql/analysis/deduplication.h"
 
 namespace syzygy::migration {
 namespace drop_rule {

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

@@ -9,7 +9,7 @@
 #include "migration/schema/search_path.h"
 #include "migration/source/steps.h"
 #include "migration/source/steps_file.h"
-#include "migration/sql/deduplication.h"
+#include "migration/sql/analysis/deduplication.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

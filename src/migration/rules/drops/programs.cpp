@@ -8,7 +8,7 @@
 #include "migration/rules/rules.h"
 #include "migration/rules/tool_steps/advice.h"
 #include "migration/rules/tool_steps/reads.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "migration/sql/action.h"
-#include "migration/sql/row_writes.h"
+#include "migration/sql/uses/row_writes.h"
 
 namespace syzygy::migration::drop_rule {
 

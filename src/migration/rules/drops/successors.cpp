@@ -9,7 +9,7 @@
 #include "migration/schema/types.h"
 #include "migration/source/formats.h"
 #include "migration/source/orm_facts.h"
-#include "migration/sql/clauses.h"
+#include "migration/sql/analysis/clauses.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

@@ -13,7 +13,7 @@
 #include "migration/rules/drops/trace.h"
 #include "migration/schema/schema.h"
 #include "migration/source/orm.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
 
 namespace syzygy::migration::drop_rule {
 

@@ -16,7 +16,7 @@
 #include "migration/schema/known_table.h"
 #include "migration/source/source.h"
 #include "migration/sql/action.h"
-#include "migration/sql/row_writes.h"
+#include "migration/sql/uses/row_writes.h"
 
 namespace syzygy::migration::drop_rule {
 

@@ -9,8 +9,8 @@
 #include "migration/rules/drops/declarations.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/guarded_fills.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {

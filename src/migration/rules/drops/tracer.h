@@ -12,7 +12,7 @@
 #include "migration/rules/drops/routines.h"
 #include "migration/rules/drops/trace.h"
 #include "migration/schema/schema.h"
-#include "migration/sql/sqlite_replay.h"
+#include "migration/sql/analysis/sqlite_replay.h"
 
 namespace syzygy::migration::drop_rule {
 

@@ -5,7 +5,7 @@
 
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
-#include "migration/sql/own_conditions.h"
+#include "migration/sql/uses/own_conditions.h"
 
 namespace syzygy::migration {
 namespace {

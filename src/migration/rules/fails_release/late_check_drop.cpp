@@ -2,8 +2,8 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/conditions.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/postgres/conditions.h"
 
 namespace syzygy::migration {
 namespace {

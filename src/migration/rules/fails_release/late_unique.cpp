@@ -3,7 +3,7 @@
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/table_indexes.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {

@@ -2,8 +2,8 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/references.h"
-#include "migration/sql/trigger_text.h"
+#include "migration/sql/uses/references.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {

@@ -4,8 +4,8 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/references.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration {
 namespace {

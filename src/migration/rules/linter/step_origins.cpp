@@ -5,7 +5,7 @@
 
 #include "migration/rules/linter/ignore.h"
 #include "migration/schema/names.h"
-#include "migration/sql/script_analysis.h"
+#include "migration/sql/analysis/script_analysis.h"
 
 namespace syzygy::migration {
 namespace {

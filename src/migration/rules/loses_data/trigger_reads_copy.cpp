@@ -2,9 +2,9 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/row_writes.h"
-#include "migration/sql/split_output.h"
-#include "migration/sql/trigger_text.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/uses/row_writes.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {

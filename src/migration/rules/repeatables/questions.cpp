@@ -7,7 +7,7 @@
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/repeatables/repeatables.h"
 #include "migration/source/steps.h"
-#include "migration/sql/keywords.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::repeatables {
 namespace {

@@ -9,8 +9,8 @@
 #include "migration/rules/repeatables/questions.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration::repeatables {
 namespace {

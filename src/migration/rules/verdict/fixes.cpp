@@ -9,7 +9,7 @@
 #include "migration/rules/tool_steps/advice.h"
 #include "migration/source/recorded_reads.h"
 #include "migration/source/steps.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 #include "migration/stage/unparsed_blocks.h"
 
 namespace syzygy::migration {

@@ -22,7 +22,7 @@
 #include "migration/source/orm.h"
 #include "migration/source/source.h"
 #include "migration/sql/dialect.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 #include "migration/stage/stage.h"
 
 namespace syzygy::migration {

@@ -1,7 +1,7 @@
 #include "migration/rules/verdict/waivers.h"
 
 #include "migration/rules/rules.h"
-#include "migration/sql/split_output.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 

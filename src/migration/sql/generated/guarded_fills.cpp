@@ -4,8 +4,8 @@
 #include <iterator>
 #include <string>
 
-#include "migration/sql/keywords.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 namespace {

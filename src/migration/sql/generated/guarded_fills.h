@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/row_writes.h"
+#include "migration/sql/uses/row_writes.h"
 
 namespace syzygy::migration {
 

@@ -1,7 +1,7 @@
 #include "migration/sql/generated/legacy_swap.h"
 
 #include "migration/sql/generated/pattern.h"
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

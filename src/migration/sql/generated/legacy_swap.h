@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "migration/sql/analysis.h"
-#include "migration/sql/clause_text.h"
+#include "migration/sql/editing/clause_text.h"
+#include "migration/sql/editing/row_expression.h"
+#include "migration/sql/editing/update_text.h"
 #include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/split_output.h"
 #include "migration/sql/generated/validation.h"
-#include "migration/sql/row_expression.h"
-#include "migration/sql/split_output.h"
-#include "migration/sql/update_text.h"
 
 namespace syzygy::migration {
 namespace {

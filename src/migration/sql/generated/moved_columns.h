@@ -9,7 +9,7 @@
 
 #include "migration/sql/generated/reverse.h"
 #include "migration/sql/object_name.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration {
 

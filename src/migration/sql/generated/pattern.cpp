@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "migration/sql/lexer.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "migration/sql/builtins.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration::graph {
 namespace {

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "migration/sql/graph/graph.h"
-#include "migration/sql/keywords.h"
-#include "migration/sql/references.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/references.h"
 
 namespace syzygy::migration::graph {
 

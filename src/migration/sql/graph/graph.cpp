@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "migration/sql/graph/code.h"
-#include "migration/sql/tokens.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 namespace {

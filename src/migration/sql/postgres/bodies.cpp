@@ -5,10 +5,10 @@
 #include <optional>
 #include <set>
 
-#include "migration/sql/lexer.h"
 #include "migration/sql/postgres/families.h"
-#include "migration/sql/postgres_parser.h"
-#include "migration/sql/statements.h"
+#include "migration/sql/postgres/postgres_parser.h"
+#include "migration/sql/text/lexer.h"
+#include "migration/sql/text/statements.h"
 
 namespace syzygy::migration::postgres {
 namespace {

@@ -7,9 +7,9 @@
 #include <set>
 
 #include "migration/sql/builtins.h"
-#include "migration/sql/conditions.h"
+#include "migration/sql/postgres/conditions.h"
 #include "migration/sql/postgres/families.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/postgres/postgres_parser.h"
 
 namespace syzygy::migration::postgres {
 namespace {

@@ -1,7 +1,7 @@
 #include "migration/sql/postgres/definition_text.h"
 
-#include "migration/sql/lexer.h"
 #include "migration/sql/postgres/tree.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration::postgres {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "migration/sql/json.h"
 #include "migration/sql/operations.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::migration::postgres {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <set>
 #include "migration/sql/postgres/families.h"
-#include "migration/sql/postgres_parser.h"
+#include "migration/sql/postgres/postgres_parser.h"
 
 namespace syzygy::migration::postgres {
 namespace {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <iterator>
 
-#include "migration/sql/lexer.h"
 #include "migration/sql/postgres/families.h"
+#include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration::postgres {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "migration/sql/conditions.h"
 #include "migration/sql/postgres/columns.h"
+#include "migration/sql/postgres/conditions.h"
 #include "migration/sql/postgres/families.h"
 #include "migration/sql/postgres/rows.h"
 #include "migration/sql/postgres/views.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "migration/sql/analysis.h"
-#include "migration/sql/json.h"
+#include "migration/sql/postgres/json.h"
 
 namespace syzygy::migration::postgres {
 
