@@ -33,7 +33,8 @@ const std::string& database() {
 class Postgres final : public BackendUnderTest {
  public:
   Postgres() { database(); }  // started here and not by a thread that ends: it would take the server with it
-  ~Postgres() override { server().sql(database(), "drop schema if exists " + schema_ + " cascade"); }
+  // One test creates the schema as another role.
+  ~Postgres() override { server().administer(database(), "drop schema if exists " + schema_ + " cascade"); }
   std::unique_ptr<store::Store> open() override {
     auto store = store::PostgresStore::open(url());
     if (store) return std::move(*store);
