@@ -27,9 +27,8 @@ class RowsTest(unittest.TestCase):
     def setUpClass(cls) -> None:
         cls.server = cls.enterClassContext(closing(Postgres()))
         cls.daemon = cls.enterClassContext(closing(Daemon("--kill-after", "500ms", "--lock-delay", "1s")))
-        for setting in ("autovacuum_naptime = 1", "synchronous_commit = local"):  # only a tool's role waits for a standby
-            cls.server.administer(f"ALTER SYSTEM SET {setting}")
-        cls.server.administer("SELECT pg_reload_conf()")
+        cls.server.administer("ALTER SYSTEM SET synchronous_commit = local")  # only a tool's role waits for a standby
+        cls.server.vacuum_often()
         [(cls.version,)] = cls.server.administer("SELECT current_setting('server_version_num')::int / 10000")
 
 

@@ -14,8 +14,7 @@ class Autovacuum(ProjectTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.postgres.administer("ALTER SYSTEM SET autovacuum_naptime = '1s'")
-        cls.postgres.administer("SELECT pg_reload_conf()")
+        cls.postgres.vacuum_often()
 
     def vacuuming(self, tables, relations="'orders'::regclass", by_administrator=""):
         """A project whose first migration creates the tables, while a worker is busy with one of the relations."""

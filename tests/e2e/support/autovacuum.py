@@ -8,7 +8,6 @@ from .postgres import SUPERUSER, Postgres
 from .processes import wait_until
 
 _EAGER = {
-    "autovacuum_naptime": "1s",
     "autovacuum_vacuum_threshold": "0",
     "autovacuum_vacuum_scale_factor": "0",
     "autovacuum_vacuum_insert_threshold": "0",
@@ -23,11 +22,10 @@ _VACUUMED = f"{_APPLICATION_TABLES} AND autovacuum_count > 0"
 
 
 def hasten(server: Postgres) -> None:
-    """The server then starts a worker for each database every second, so drop the databases that the test no longer needs."""
     with server.connect("postgres", SUPERUSER) as connection:
         for name, value in _EAGER.items():
             connection.execute(f"ALTER SYSTEM SET {name} = '{value}'".encode())
-        connection.execute("SELECT pg_reload_conf()")
+    server.vacuum_often()
 
 
 def vacuumed(connection: psycopg.Connection[Any]) -> set[str]:

@@ -47,6 +47,7 @@ class Postgres:
 
     def __init__(self, connections: int = 100, disk: Optional[SmallDisk] = None, all_there: bool = False, **env: str) -> None:
         self._disk = disk
+        self._vacuums_often = False
         self._env = [f"{name}={value}" for name, value in env.items()]
         self._directory = ScratchDirectory("postgres")
         self.data = os.path.join(disk.path if disk and all_there else self._directory.path, "data")
@@ -148,10 +149,14 @@ class Postgres:
         self.administer(f'DROP DATABASE IF EXISTS "{name}" WITH (FORCE)')
         # A launcher that was starting a worker there can keep the database in its schedule, and then starts no more workers.
         # The server replaces an ended launcher. That delays the next visit, so it is done only where visits are frequent.
-        self.administer(
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
-            " WHERE backend_type = 'autovacuum launcher' AND current_setting('autovacuum_naptime') = '1s'"
-        )
+        if self._vacuums_often:
+            self.administer("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'autovacuum launcher'")
+
+    def vacuum_often(self) -> None:
+        """Starts an autovacuum worker for each database every second, so drop the databases that the test no longer needs."""
+        self.administer("ALTER SYSTEM SET autovacuum_naptime = '1s'")
+        self.administer("SELECT pg_reload_conf()")
+        self._vacuums_often = True
 
     @property
     def url(self) -> str:
