@@ -14,7 +14,8 @@
 namespace syzygy::migration {
 namespace {
 
-// A trigger, with everything that it runs.
+// A trigger, with everything that it runs: its function, and the functions that those call. `code` has their bodies and
+// the trigger's arguments. Any name in that text counts as a use, because keeping a trigger longer does no harm.
 struct TriggerReach {
   ObjectName table;
   std::string name;
@@ -22,6 +23,7 @@ struct TriggerReach {
   std::string code = {};
 
   [[nodiscard]] bool names(const std::string& word) const { return has_any_name(code, {&word, 1}, kRoutineBodyDepth); }
+  // Whether the trigger fires on, or names, the action's table. It must also name a column that the action drops.
   [[nodiscard]] bool touches(const Action& action) const {
     if (!same_object(table, action.object) && !names(action.object.name)) return false;
     return !action.is<op::DropColumn>() || names(action.part);
@@ -31,6 +33,7 @@ struct TriggerReach {
     if (action.object.kind == ObjectKind::kFunction) return functions.contains(action.object.name);
     return action.object.kind == ObjectKind::kTrigger && action.object.name == name && same_object(action.on, table);
   }
+  // Whether the action creates the trigger, one of its functions, or a table that it touches.
   [[nodiscard]] bool needs(const Action& creation) const {
     return creation.is<op::CreateTable>() ? touches(creation) : creation.is<op::Create>() && includes(creation);
   }
@@ -64,6 +67,7 @@ struct DeferredDrop {
   const Action* action = nullptr;
 };
 
+// An object of the same release is left out, because no old code writes it.
 std::vector<DeferredDrop> deferred_drops(const SplitDraft& draft) {
   std::vector<DeferredDrop> deferred;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
@@ -79,6 +83,7 @@ std::vector<DeferredDrop> deferred_drops(const SplitDraft& draft) {
   return deferred;
 }
 
+// DROP TRIGGER t; CREATE TRIGGER t ... replaces the trigger, so that drop must stay before the creation.
 bool is_created_again(const SplitDraft& draft, std::size_t statement, const Action& drop) {
   const auto creates_it = [&](const Action& action) {
     if (action.is<op::CreateTrigger>()) return action.object.name == drop.object.name && related(action.on, drop.on);
@@ -88,8 +93,10 @@ bool is_created_again(const SplitDraft& draft, std::size_t statement, const Acti
                              [&](const Analysis& later) { return std::ranges::any_of(later.actions, creates_it); });
 }
 
-// Such a step may have run.
-bool is_written_apart(const SplitDraft& draft, std::size_t statement, const DeferredDrop& drop) {
+// Whether the migration's steps file already drops the trigger before the deployment, and also contains `drop`.
+// Earlier versions wrote such files. A database may have run that step, and `check` requires that splitting again gives
+// the same steps, so the trigger's drop must not move.
+bool is_early_in_steps_file(const SplitDraft& draft, std::size_t statement, const DeferredDrop& drop) {
   const auto runs_it_early = [&](const GeneratedStep& step) {
     return step.up.stage == Stage::kPreDeploy && step.up.text.contains(draft.up.statements[statement].text);
   };
@@ -97,8 +104,8 @@ bool is_written_apart(const SplitDraft& draft, std::size_t statement, const Defe
          draft.options.has_written(draft.up.statements[drop.statement].text);
 }
 
-// Follows the statements, and remembers the triggers that must last: the drop of a function follows that of its
-// trigger.
+// Finds the triggers that the file drops, but that must last until a deferred drop. It replays the statements on a copy
+// of the schema, and remembers each such trigger, because a later statement may drop one of its functions.
 class LastingTriggers {
  public:
   LastingTriggers(const SplitDraft& draft, std::vector<DeferredDrop> drops)
@@ -130,6 +137,7 @@ class LastingTriggers {
   }
 
  private:
+  // The schema shows which triggers the statement ends, also through DROP FUNCTION ... CASCADE or DROP TABLE.
   void apply_drop(std::size_t statement) {
     const KnownTriggers before = schema_.triggers();
     schema_.apply(draft_.effects[statement]);
@@ -138,7 +146,7 @@ class LastingTriggers {
       if (!after.history()[id].is_dropped) continue;
       TriggerReach reach = reach_of(after.history()[id], before);
       const auto needs_it = [&](const DeferredDrop& drop) {
-        return reach.touches(*drop.action) && !is_written_apart(draft_, statement, drop);
+        return reach.touches(*drop.action) && !is_early_in_steps_file(draft_, statement, drop);
       };
       if (std::ranges::any_of(drops_, needs_it)) lasting_.push_back(std::move(reach));
     }
@@ -158,14 +166,17 @@ void keep_triggers_until_drops(SplitDraft& draft) {
   std::size_t last_moved = 0;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
     const Verdict inferred = draft.classified[i].whole.verdict;
+    // The author decides the stage of an ambiguous statement.
     if (!triggers.is_ended_by(i) || inferred == Verdict::kAmbiguous) continue;
     Piece piece = principal_piece(Stage::kPostDeploy);
+    // Without a marker, the planner would infer the earlier stage for this step again.
     if (inferred == Verdict::kPreDeploy && draft.migration.up.stage != piece.stage)
       piece.staging = Piece::Staging::kMarked;
     draft.up.prepared.try_emplace(i, std::move(piece));
     if (inferred != Verdict::kPostDeploy) last_moved = i;
   }
-  // A creation without a stage of its own would follow those drops.
+  // A creation without a stage of its own would follow those drops to the post-deploy stage, but the trigger must work
+  // from the deployment on.
   for (std::size_t i = draft.up.first; i < last_moved; ++i) {
     if (draft.classified[i].whole.verdict == Verdict::kNeutral && triggers.is_prepared_by(i))
       draft.up.prepared.try_emplace(i, principal_piece(Stage::kPreDeploy));
