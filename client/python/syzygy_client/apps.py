@@ -8,11 +8,11 @@ from django.conf import settings
 from django.core import checks
 from django.core.management import get_commands, load_command_class
 
-from . import chain, serving
+from . import serving
+from .base import other_commands, tenants_backend
 from .errors import ConfigurationError
+from .judging.checks import check_stages
 from .settings import ROUNDS
-from .stages.checks import check_stages
-from .tenants import backend
 
 
 class SyzygyClientConfig(AppConfig):
@@ -22,9 +22,9 @@ class SyzygyClientConfig(AppConfig):
     def ready(self) -> None:
         checks.register(check_order)
         checks.register(check_stages, "migrations")
-        checks.register(chain.check_hidden_commands)
+        checks.register(other_commands.check_hidden_commands)
         checks.register(check_presence, deploy=True)
-        if self.apps.is_installed(backend.APP):
+        if self.apps.is_installed(tenants_backend.APP):
             from .tenants import hooks
 
             hooks.install()
@@ -38,7 +38,7 @@ def check_order(**_: Any) -> List[checks.CheckMessage]:
     if not hasattr(settings, ROUNDS) or first == "syzygy_client":
         return []
     command = load_command_class(first, "migrate")
-    if isinstance(command, chain.command_class("syzygy_client", "migrate")) or backend.is_of_django_tenants(type(command)):
+    if isinstance(command, other_commands.command_class("syzygy_client", "migrate")) or tenants_backend.is_of_django_tenants(type(command)):
         return []
     return [
         checks.Warning(

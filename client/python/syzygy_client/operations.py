@@ -8,17 +8,17 @@ from django.db.migrations import RunPython
 from django.db.migrations.operations.base import Operation
 from django.db.models import Q
 
-from .database_defaults import drop_default, set_default
+from .analysis.loop_form import require_form
+from .analysis.python.functions import expects_editor, name_of
+from .database.column_defaults import drop_default, set_default
+from .database.missing_objects import create_missing
+from .database.postponed_operations import postponed, set_postponed
+from .database.rows.cursor import Cursor, StoredCursor, follow_history, running_migration
+from .database.rows.loop import Loop
+from .database.rows.report import Reporter
+from .database.rows.routing import routed_to
 from .errors import SyzygyError
-from .functions import expects_editor, name_of
-from .rows.cursor import Cursor, StoredCursor, follow_history, running_migration
-from .rows.form import require_form
-from .rows.loop import Loop
-from .rows.report import Reporter
-from .rows.routing import routed_to
 from .stages import Stage
-from .take_back.missing import create_missing
-from .take_back.postponed import postponed, set_postponed
 
 RowCode = Callable[[Any, Any], object]
 

@@ -25,7 +25,7 @@ from dataclasses import dataclass, replace
 from typing import ClassVar, Dict, Optional, Tuple
 
 from . import settings as settings_
-from .barrier import OPEN, SEVERED, Answer, BarrierClient
+from .daemon.barrier import OPEN, SEVERED, Answer, BarrierClient
 from .errors import SyzygyError
 
 try:
@@ -181,7 +181,7 @@ def _database(alias: str) -> str:
         from django.db import connections
         from django.db.utils import ConnectionDoesNotExist
 
-        from .fence import database_of
+        from .database.fence import database_of
 
         connection = connections[alias]
     except ImportError:

@@ -11,7 +11,7 @@ from django.conf import settings
 from django.core import mail
 from django.core.exceptions import MiddlewareNotUsed
 
-from . import presence
+from .daemon import presence
 from .settings import ROUNDS, RoundSettings, load_rounds
 
 

@@ -29,11 +29,11 @@ Only for rounds:
 =================  ============================  ==========================================================================
 target             SYZYGY_TARGET                 the database's name in all regions, or a dictionary of names by alias
 region             SYZYGY_REGION                 another name for party
-regions            SYZYGY_REGIONS                all regions that run the application (:mod:`syzygy_client.regions`)
+regions            SYZYGY_REGIONS                all regions that run the application (:mod:`syzygy_client.daemon.regions`)
 hold               SYZYGY_HOLD                   with regions: the default of ``migrate --hold``
 application        SYZYGY_APPLICATION            separates applications that share a database (default)
 release            SYZYGY_RELEASE                the name of the release in this image
-presence           SYZYGY_PRESENCE               ``true``: the application reports that this release is running (:mod:`syzygy_client.presence`)
+presence           SYZYGY_PRESENCE               ``true``: the application reports that this release is running (:mod:`syzygy_client.daemon.presence`)
 instance_file      SYZYGY_INSTANCE_FILE          the path prefix of the files that identify an instance (the temporary directory)
 lock_timeout       SYZYGY_LOCK_TIMEOUT           the longest that one attempt may wait in a lock queue (500 ms; 0: wait as plain Django does)
 lock_patience      SYZYGY_LOCK_PATIENCE          how long a migration waits for a lock in total before it fails (5 min; 0: no limit)

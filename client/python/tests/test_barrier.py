@@ -9,7 +9,7 @@ import unittest
 from typing import Any, List, Type
 
 from syzygy_client import settings as settings_
-from syzygy_client.barrier import OPEN, SEVERED, WAITING, BarrierClient
+from syzygy_client.daemon.barrier import OPEN, SEVERED, WAITING, BarrierClient
 from syzygy_client.errors import ConfigurationError, Refused, SyzygyError, Unavailable
 
 from .scripted import DROP, BytesServer, Reply, ScriptedServer, barrier, problem, unused_url

@@ -3,9 +3,9 @@
 import unittest
 from unittest import mock
 
-from syzygy_client.daemon import Daemon
+from syzygy_client.daemon.http_client import Daemon
+from syzygy_client.daemon.session import GateClosed, RunRevoked, Session
 from syzygy_client.errors import SyzygyError
-from syzygy_client.session import GateClosed, RunRevoked, Session
 
 from .scripted import Reply, ScriptedServer, problem
 from .test_session import link
@@ -30,7 +30,7 @@ class BeginStepTest(unittest.TestCase):
         session.me.running_round = "r1"
         session.begin_step(3)
 
-    @mock.patch("syzygy_client.session.ASK_AGAIN_SECONDS", 0)
+    @mock.patch("syzygy_client.daemon.session.ASK_AGAIN_SECONDS", 0)
     def test_it_asks_anew_until_the_sidecars_have_had_time(self):
         wait = Reply(200, {"verdict": "VERDICT_WAIT", "notice": "an outage"})
         self.begin(wait, wait, Reply(200, {"verdict": "VERDICT_PROCEED"}))

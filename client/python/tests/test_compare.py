@@ -3,8 +3,8 @@
 import unittest
 from typing import Any
 
-from syzygy_client.compare import Applied, Begun, Claim, Snapshot, compare
-from syzygy_client.plan import DOWN, Plan, Step, step_key
+from syzygy_client.daemon.plan import DOWN, Plan, Step, step_key
+from syzygy_client.daemon.round_state import Applied, Begun, Claim, Snapshot, compare
 
 A, B, C = (Step(f"shop.000{n}_step", f"{n}" * 64) for n in (1, 2, 3))
 OUTSIDE = Step(B.id, B.content, atomic=False)

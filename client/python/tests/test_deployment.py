@@ -3,8 +3,8 @@
 import unittest
 from datetime import datetime, timezone
 
-from syzygy_client import deployment
-from syzygy_client.deployment import Terms, end_of_hold, is_suspended, why_closed, why_undeployed
+from syzygy_client.daemon import deployment_end
+from syzygy_client.daemon.deployment_end import Terms, end_of_hold, is_suspended, why_closed, why_undeployed
 
 TERMS = Terms("v2", ("eu", "us"), 2, True, 100.0)
 
@@ -94,4 +94,4 @@ class HoldTest(unittest.TestCase):
 
         events = [event("PARTY_VISITED", revision, revision=str(revision)) for revision in range(1001, 5001)]  # the rest is pruned
         for since, first in ((5000, 5000), (3500, 2953), (7, 1001)):
-            self.assertEqual(deployment._events_since(History(), "shop", 5000, since), events[first - 1001 :])
+            self.assertEqual(deployment_end._events_since(History(), "shop", 5000, since), events[first - 1001 :])

@@ -2,7 +2,7 @@
 
 import unittest
 
-from syzygy_client.dropped.reader import Reader
+from syzygy_client.analysis.sql.drops import Reader
 
 
 def losses(sql):

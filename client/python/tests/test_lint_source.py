@@ -6,8 +6,8 @@ import unittest
 from types import ModuleType, SimpleNamespace
 from typing import Any, Dict
 
-from syzygy_client.lint.report import Finding, Report
-from syzygy_client.lint.source import Source
+from syzygy_client.analysis.migration_source import Source
+from syzygy_client.authoring.lint.report import Finding, Report
 
 TEXT = """# syzygy:ignore-file drop-index because none is used
 class Migration:

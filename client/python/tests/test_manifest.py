@@ -2,9 +2,9 @@
 
 import unittest
 
-from syzygy_client.compare import Applied, Snapshot
-from syzygy_client.manifest import STEPS_MAX, MigrationFile, applied_of, manifest_of
-from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, step_key
+from syzygy_client.daemon.manifest import STEPS_MAX, MigrationFile, applied_of, manifest_of
+from syzygy_client.daemon.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, step_key
+from syzygy_client.daemon.round_state import Applied, Snapshot
 
 A, B = MigrationFile("shop.0001_a", "a" * 64), MigrationFile("shop.0002_b", "b" * 64)
 SQUASH = MigrationFile("shop.0001_squashed", "c" * 64, (A.id, B.id))

@@ -3,7 +3,7 @@
 import hashlib
 import unittest
 
-from syzygy_client.plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UP, Plan, Step, content_of, plan_hash, step_key
+from syzygy_client.daemon.plan import ALL, DOWN, POST_DEPLOY, PRE_DEPLOY, UP, Plan, Step, content_of, plan_hash, step_key
 
 
 def step(name: str, **more: object) -> Step:
@@ -34,11 +34,6 @@ class PlanTest(unittest.TestCase):
             (step("shop.0001_initial"), step("shop.0002_less", stage=POST_DEPLOY, atomic=False), step("shop.0001_initial", direction=DOWN))
         )
         self.assertEqual(Plan.from_json(plan.to_json()), plan)
-
-    def test_a_suffix(self) -> None:
-        whole = Plan((step("a"), step("b"), step("c")))
-        for names, at in (("abc", 0), ("bc", 1), ("c", 2), ("ab", None), ("", None), ("xabc", None)):
-            self.assertEqual(Plan(tuple(step(name) for name in names)).suffix_of(whole), at, names)
 
     def test_a_checksum_that_editors_do_not_change(self) -> None:
         self.assertEqual(content_of(b"\xef\xbb\xbfa\r\nb\r\n"), content_of(b"a\nb\n"))

@@ -12,8 +12,8 @@ import unittest
 from typing import Any, Callable, Dict, List, Tuple
 from unittest import mock
 
-from syzygy_client import presence
-from syzygy_client.presence import Place, Presence
+from syzygy_client.daemon import presence
+from syzygy_client.daemon.presence import Place, Presence
 from syzygy_client.settings import load_rounds
 
 from .scripted import Asked, Reply, ScriptedServer, unused_url
@@ -140,7 +140,7 @@ class PresenceTest(unittest.TestCase):
     @unittest.skipUnless(hasattr(os, "fork"), "needs fork()")
     def test_children_go_on_for_a_parent_that_is_killed(self) -> None:
         script = (
-            "import os, sys, time\nfrom syzygy_client import presence, settings\n"
+            "import os, sys, time\nfrom syzygy_client.daemon import presence; from syzygy_client import settings\n"
             f"presence.begin(lambda: settings.load_rounds({self.options!r}, {{}}))\n"
             "time.sleep(0.3)\nif os.fork() == 0:\n    sys.stdin.read()\n    sys.exit()\n"
             "print('forked', flush=True)\ntime.sleep(60)\n"

@@ -7,7 +7,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from syzygy_client.lint.program import Failed, run
+from syzygy_client.base.program import Failed, run
 
 
 class FindingTheProgram(unittest.TestCase):

@@ -4,11 +4,11 @@ import importlib.util
 import unittest
 from unittest import mock
 
-from syzygy_client.coded import coded
-from syzygy_client.daemon import Daemon
-from syzygy_client.plan import Plan
-from syzygy_client.progress import LOCK_WAIT, Progress
-from syzygy_client.session import Pending, Session
+from syzygy_client.daemon.coded_message import coded
+from syzygy_client.daemon.http_client import Daemon
+from syzygy_client.daemon.plan import Plan
+from syzygy_client.daemon.progress import LOCK_WAIT, Progress
+from syzygy_client.daemon.session import Pending, Session
 from syzygy_client.settings import load_rounds
 
 from .scripted import Reply, ScriptedServer, problem
@@ -114,8 +114,8 @@ class ProgressTest(unittest.TestCase):
 class LockWaitTest(unittest.TestCase):
     def lock_wait(self, holders):
         """`holders`: the rows that each check of the locks returns."""
-        from syzygy_client.lock_wait import LockWait
-        from syzygy_client.table_locks import ACCESS_EXCLUSIVE, TableLock
+        from syzygy_client.analysis.sql.table_locks import ACCESS_EXCLUSIVE, TableLock
+        from syzygy_client.database.lock_wait import LockWait
 
         self.told = []
         database = mock.Mock()

@@ -6,8 +6,8 @@ import unittest
 from pathlib import Path
 from typing import List
 
-from syzygy_client.daemon import Message
-from syzygy_client.region_vote import may_be_unseen_rollback, ready_migrations, rollout_of
+from syzygy_client.daemon.http_client import Message
+from syzygy_client.daemon.region_vote import may_be_unseen_rollback, ready_migrations, rollout_of
 
 
 def decide(view: Message, verb: str, words: List[str]) -> str:

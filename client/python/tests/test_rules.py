@@ -3,8 +3,8 @@
 import unittest
 from typing import Any, Dict
 
-from syzygy_client import rules
-from syzygy_client.rules import Claim, Finish, Memory, Rejoin, Self, Stop, next_move
+from syzygy_client.daemon import round_rules
+from syzygy_client.daemon.round_rules import Claim, Finish, Memory, Rejoin, Self, Stop, next_move
 
 
 def member(name: str, **more: Any) -> Dict[str, Any]:
@@ -30,11 +30,11 @@ class PendingLine(unittest.TestCase):
     def test_a_suspended_vote_is_not_counted(self):
         members = [{"party": party, "standing": "STANDING_COUNTED"} for party in ("eu", "us")]
         one = {"members": members, "present": 2, "quorum": {"parties": 2}, "gate": {"suspended": ["us"]}}
-        self.assertIn("1 of 2: eu has voted.", rules.pending_line(one))
+        self.assertIn("1 of 2: eu has voted.", round_rules.pending_line(one))
 
     def test_a_confirmation_is_not_called_a_stop(self):
         one = {"gate": {"holdRestartedBy": {"release": "v1", "wasSilent": True}}}
-        self.assertIn("a silent instance of v1 was confirmed gone", rules.pending_line(one))
+        self.assertIn("a silent instance of v1 was confirmed gone", round_rules.pending_line(one))
 
 
 class MoveTest(unittest.TestCase):
@@ -66,11 +66,11 @@ class MoveTest(unittest.TestCase):
 
     def test_only_a_superseded_round_offers_a_proper_prefix(self) -> None:
         plan = {"steps": [{"id": "a"}, {"id": "b"}]}
-        offered = rules.offered_prefix(view(one("SUPERSEDED", plan=plan, prefix=1)), "r")
+        offered = round_rules.offered_prefix(view(one("SUPERSEDED", plan=plan, prefix=1)), "r")
         self.assertEqual([step.id for step in offered.steps], ["a"])
         for state, length in (("SUPERSEDED", 0), ("SUPERSEDED", 2), ("GATHERING", 1)):
-            self.assertIsNone(rules.offered_prefix(view(one(state, plan=plan, prefix=length)), "r"))
-        self.assertIsNone(rules.offered_prefix(view(), "r"))
+            self.assertIsNone(round_rules.offered_prefix(view(one(state, plan=plan, prefix=length)), "r"))
+        self.assertIsNone(round_rules.offered_prefix(view(), "r"))
 
     def test_when_a_run_must_end(self) -> None:
         run = Self("eu", round="r", dealt=5, running=5, running_round="r", fenced=True)
@@ -94,32 +94,32 @@ class WordsTest(unittest.TestCase):
     def test_who_is_here_and_who_is_missing(self) -> None:
         gathering = one("GATHERING", "us", "eu", openedAt="2026-01-02")
         visits = [{"party": "ap", "at": "2026-01-03", "lastStep": "shop.0001_initial"}, {"party": "sa", "at": "2026-01-01"}]
-        said = rules.round_line(view(gathering, visits=visits), gathering)
+        said = round_rules.round_line(view(gathering, visits=visits), gathering)
         self.assertEqual(said, "2 of 3 here: eu, us; missing 1; ran with nothing pending: ap (has migrations up to shop.0001_initial)")
 
     def test_who_is_through(self) -> None:
         voted = one("GATHERING", "eu", cause={"missing": ["us", "ap"]})
-        self.assertEqual(rules.votes_line(voted), "1 of 3: eu has voted, us and ap are missing")
-        self.assertEqual(rules.votes_line(one("GATHERING", "eu", "us")), "2 of 3: eu and us have voted, 1 is missing")
+        self.assertEqual(round_rules.votes_line(voted), "1 of 3: eu has voted, us and ap are missing")
+        self.assertEqual(round_rules.votes_line(one("GATHERING", "eu", "us")), "2 of 3: eu and us have voted, 1 is missing")
         self.assertEqual(
-            rules.votes_line(one("GATHERING", "eu", "us", "ap", waitsFor="v41 runs")), "3 of 3: eu, us and ap have voted; v41 runs"
+            round_rules.votes_line(one("GATHERING", "eu", "us", "ap", waitsFor="v41 runs")), "3 of 3: eu, us and ap have voted; v41 runs"
         )
 
     def test_a_daemon_that_knows_no_votes(self) -> None:
-        self.assertTrue(rules.knows_no_votes(view(one("GATHERING", "eu")), Self("eu", "r")))
-        self.assertFalse(rules.knows_no_votes(view(one("GATHERING", "eu", "us", "ap")), Self("eu", "r")))
+        self.assertTrue(round_rules.knows_no_votes(view(one("GATHERING", "eu")), Self("eu", "r")))
+        self.assertFalse(round_rules.knows_no_votes(view(one("GATHERING", "eu", "us", "ap")), Self("eu", "r")))
 
     def test_the_step_that_is_applied(self) -> None:
         plan = {"steps": [{"id": "a"}, {"id": "b"}]}
         applying = one("APPLYING", applier={"party": "eu"}, plan=plan, progress={"stepIndex": 1, "stepId": "b", "note": "attempt 2"})
-        self.assertEqual(rules.round_line(view(applying), applying), "eu is applying, step 2 of 2 (b): attempt 2")
+        self.assertEqual(round_rules.round_line(view(applying), applying), "eu is applying, step 2 of 2 (b): attempt 2")
 
     def test_a_failure_names_who_where_and_why_and_moves_no_cursor(self) -> None:
         failed = one("FAILED", outcome={"applierParty": "eu", "failedStep": "shop.0002_fill", "message": "\x1b[2Jdivision by zero"})
-        code, text = rules.finished(view(failed), Finish("r", "FAILED"), "orders")
+        code, text = round_rules.finished(view(failed), Finish("r", "FAILED"), "orders")
         self.assertEqual((code, text), (80, "failed in eu at step shop.0002_fill:  [2Jdivision by zero"))
         lost = one("INDETERMINATE", outcome={"applierParty": "eu"})
-        code, text = rules.finished(view(lost), Finish("r", "INDETERMINATE"), "orders")
+        code, text = round_rules.finished(view(lost), Finish("r", "INDETERMINATE"), "orders")
         self.assertEqual(code, 84)
         self.assertIn("syzygy resolve --target orders", text)
 
@@ -135,17 +135,17 @@ class WordsTest(unittest.TestCase):
             ([one("APPLYING", "eu")], 85),
             ([], 81),
         ):
-            self.assertEqual(rules.deadline(view(*rounds), "r", True), code, rounds)
-        self.assertEqual(rules.deadline(None, "", True), 69)
-        self.assertEqual(rules.deadline(view(), "r", False), 69)
+            self.assertEqual(round_rules.deadline(view(*rounds), "r", True), code, rounds)
+        self.assertEqual(round_rules.deadline(None, "", True), 69)
+        self.assertEqual(round_rules.deadline(view(), "r", False), 69)
 
     def test_what_hints_at_another_plan(self) -> None:
         plan = {"steps": [{"id": "a"}]}
         before = view(one("GATHERING", "eu", plan=plan))
-        self.assertFalse(rules.hints_at_change(before, before, "r"))
-        self.assertTrue(rules.hints_at_change(before, view(*before["rounds"], visits=[{"party": "us", "lastStep": "a"}]), "r"))
-        self.assertFalse(rules.hints_at_change(before, view(*before["rounds"], visits=[{"party": "us", "lastStep": "0"}]), "r"))
-        self.assertTrue(rules.hints_at_change(before, view(*before["rounds"], one("SUCCEEDED", id="s", plan=plan)), "r"))
+        self.assertFalse(round_rules.hints_at_change(before, before, "r"))
+        self.assertTrue(round_rules.hints_at_change(before, view(*before["rounds"], visits=[{"party": "us", "lastStep": "a"}]), "r"))
+        self.assertFalse(round_rules.hints_at_change(before, view(*before["rounds"], visits=[{"party": "us", "lastStep": "0"}]), "r"))
+        self.assertTrue(round_rules.hints_at_change(before, view(*before["rounds"], one("SUCCEEDED", id="s", plan=plan)), "r"))
 
 
 class MemoryTest(unittest.TestCase):

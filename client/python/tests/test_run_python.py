@@ -4,7 +4,7 @@ import unittest
 from functools import partial
 from typing import Any, Callable, Optional, Set
 
-from syzygy_client.run_python import look_at
+from syzygy_client.analysis.python.run_python import look_at
 
 
 class Today:  # as a model looks that the file imports at its top

@@ -2,11 +2,11 @@
 
 import unittest
 
-from syzygy_client.daemon import Daemon
+from syzygy_client.daemon.http_client import Daemon
+from syzygy_client.daemon.plan import POST_DEPLOY, Plan, Step
+from syzygy_client.daemon.release_check import record_release
+from syzygy_client.daemon.session import LATE_PREFIXES_MAX, Pending, Session
 from syzygy_client.errors import Refused, RoundEnded, Unavailable
-from syzygy_client.plan import POST_DEPLOY, Plan, Step
-from syzygy_client.release_check import record_release
-from syzygy_client.session import LATE_PREFIXES_MAX, Pending, Session
 from syzygy_client.settings import load_rounds
 
 from .scripted import DROP, Reply, ScriptedServer, problem, unused_url

@@ -2,7 +2,7 @@
 
 import unittest
 
-from syzygy_client.statements import ends_transaction
+from syzygy_client.analysis.sql.statements import ends_transaction
 
 
 class StatementsTest(unittest.TestCase):

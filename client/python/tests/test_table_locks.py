@@ -1,8 +1,8 @@
 import os
 import unittest
 
-from syzygy_client.statements import statements
-from syzygy_client.table_locks import (
+from syzygy_client.analysis.sql.statements import statements
+from syzygy_client.analysis.sql.table_locks import (
     ACCESS_EXCLUSIVE,
     EXCLUSIVE,
     SHARE,

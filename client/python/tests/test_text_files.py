@@ -5,9 +5,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from syzygy_client.lint.options import SECTION, complete
-from syzygy_client.lint.report import read_baseline
-from syzygy_client.text_files import NotUtf8, edit_text, read_text
+from syzygy_client.authoring.lint.options import SECTION, complete
+from syzygy_client.authoring.lint.report import read_baseline
+from syzygy_client.base.text_files import NotUtf8, edit_text, read_text
 
 MARK = b"\xef\xbb\xbf"
 

@@ -6,7 +6,7 @@ import textwrap
 import unittest
 from pathlib import Path
 
-from syzygy_client.unlocked_saves import unlocked_saves
+from syzygy_client.analysis.python.unlocked_saves import unlocked_saves
 
 HEAD = """
 import itertools

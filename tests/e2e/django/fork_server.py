@@ -37,21 +37,21 @@ PRELOADED = (
 )
 # The client, without its commands, whose base classes depend on the installed apps. test_presence.py and tests/frameworks import it normally.
 _CLIENT = (
+    "applying.data_loss_guard",
+    "applying.dropped_keeper",
+    "applying.large_tables",
+    "applying.observed.observer",
+    "applying.online_steps",
+    "applying.recovery",
+    "applying.row_loops",
     "apps",
-    "dropped.keeper",
-    "large_tables",
-    "lint.options",
-    "lint.project",
-    "lint.report",
-    "observed.observer",
-    "online.executor",
-    "protection",
-    "recovery",
-    "regions",
-    "row_security",
-    "rows.executor",
-    "stages.writing",
-    "take_back.command",
+    "authoring.lint.options",
+    "authoring.lint.project",
+    "authoring.lint.report",
+    "authoring.take_back.command",
+    "authoring.writing",
+    "daemon.regions",
+    "database.row_security",
 )
 
 

@@ -26,7 +26,7 @@ import os, signal
 from django.db import connection, migrations, models, transaction
 from django.db.migrations import RunPython, RunSQL
 from syzygy_client.operations import ForEachRow
-from syzygy_client.rows import loop
+from syzygy_client.database.rows import loop
 
 loop.BATCH_ROWS_MAX = 10
 

@@ -25,7 +25,7 @@ WRITE_SECONDS = 0.02  # between two writes, so that some cells keep the migratio
 KILLING = """
 SYZYGY_KEEP_CHANGED = "require"
 import itertools, signal
-from syzygy_client.databases import Postgres
+from syzygy_client.database.backends import Postgres
 points, raw = itertools.count(1), Postgres.raw
 def pass_point(sql):
     if (sql.startswith("commit") or "syzygy.request" in sql) and next(points) == int(os.environ.get("KILL_AT", 0)):

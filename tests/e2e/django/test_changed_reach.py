@@ -43,7 +43,7 @@ import json, shop.helpers
 from django.db import connection, migrations as m, models as f
 from django.db.migrations.state import ProjectState
 from shop.helpers import Cleaner, blank
-from syzygy_client.changed.code_writes import writes_of
+from syzygy_client.database.changed.code_writes import writes_of
 state = ProjectState()
 for name, fields in dict(Author={{}}, Tag={{}}, Profile=dict(author=f.OneToOneField("Author", f.CASCADE, related_name="details")),
         Post=dict(writer=f.ForeignKey("Author", f.CASCADE), tags=f.ManyToManyField("Tag", related_name="posts")),

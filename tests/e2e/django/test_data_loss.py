@@ -245,7 +245,8 @@ class TruncationTest(DataLossTest):
     def test_stored_steps_with_the_truncating_cast_stop_too(self):
         self.models("note = CharField(max_length=10, null=True)")
         self.shop.write(
-            "settings.py", STAGES + "import syzygy_client.casts\nsyzygy_client.casts.cast_target = lambda written, *_: written\n"
+            "settings.py",
+            STAGES + "import syzygy_client.database.casts\nsyzygy_client.database.casts.cast_target = lambda written, *_: written\n",
         )
         self.manage("makemigrations", "-n", "change")
         self.assertIn('"note"::varchar(10)', (self.directory / "0002_change.steps.sql").read_text())

@@ -22,7 +22,7 @@ from django.db import connection, migrations, models
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.models import Q
 from syzygy_client.operations import ForEachRow
-from syzygy_client.rows import loop, report
+from syzygy_client.database.rows import loop, report
 
 loop.WINDOW_ROWS, report.REPORT_SECONDS = 50, 0
 

@@ -6,11 +6,11 @@ from dataclasses import replace
 from . import in_process  # noqa: F401
 
 # isort: split
+from syzygy_client.analysis.steps.grammar import SKIP_TRIGGERS, Backfill, Verification
+from syzygy_client.analysis.steps.step import Kind, Step, typed_step
 from syzygy_client.online.engine import Refused, SqlFile
-from syzygy_client.online.grammar import SKIP_TRIGGERS, Backfill, Verification
 from syzygy_client.online.names import AssumedName
 from syzygy_client.online.recipes import steps_of
-from syzygy_client.online.step import Kind, Step, typed_step
 from syzygy_client.online.steps_file import StepsFile, parse
 
 

@@ -45,12 +45,13 @@ class PackageTest(unittest.TestCase):
             "shared_sql/copies.sql",
             "shared_sql/ledger.sql",
             "shared_sql/locks.sql",
-            "mysql.sql",
-            "steps.sql",
+            "database/lock_wait.sql",
+            "database/mysql.sql",
+            "database/steps.sql",
             "management/commands/migrate.py",
             "management/commands/syzygylint.py",
-            "lint/project.py",
-            "presence.py",
+            "authoring/lint/project.py",
+            "daemon/presence.py",
             "serving.py",
         ):
             self.assertTrue(os.path.exists(os.path.join(site, "syzygy_client", name)), name)

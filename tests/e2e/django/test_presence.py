@@ -48,7 +48,7 @@ app = Celery("orders", broker="memory://")
 """
 # An end that takes longer than a second is left untold, which is no matter of these tests, but of how busy the machine is.
 PATIENT = """
-from syzygy_client import presence
+from syzygy_client.daemon import presence
 presence.END_SECONDS = float(os.environ.get("END_SECONDS", "30"))
 """
 

@@ -12,7 +12,7 @@ from .in_process import loader_of
 # isort: split
 from django.db import connection, migrations
 
-from syzygy_client.stages.planning import pending_stages
+from syzygy_client.applying.pre_deploy import pending_stages
 
 from .rounds import RoundsCase
 from .shop import INITIAL, SETTINGS

@@ -14,8 +14,8 @@ from django.test import override_settings
 from .test_stage_losses import POST, PRE, REMOVE, SCRATCH, asked, copy, create
 
 # isort: split
+from syzygy_client.database.rows.loop import next_size
 from syzygy_client.operations import ForEachRow
-from syzygy_client.rows.loop import next_size
 
 HEAD = """
 import enum, json, logging, uuid

@@ -17,11 +17,11 @@ from django.test import override_settings
 from .in_process import loader_of
 
 # isort: split
+from syzygy_client.analysis.stage.verdict import Kind, Verdict
 from syzygy_client.errors import ConfigurationError
+from syzygy_client.judging.inference import Inference
 from syzygy_client.operations import IgnoreMigration
 from syzygy_client.stages import Stage
-from syzygy_client.stages.inference import Inference
-from syzygy_client.stages.verdict import Kind, Verdict
 
 ID = ("id", f.BigAutoField(primary_key=True))
 INITIAL = [

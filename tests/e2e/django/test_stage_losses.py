@@ -17,9 +17,9 @@ from django.db import models as f
 from .in_process import loader_of
 
 # isort: split
-from syzygy_client.casts import cast_target
-from syzygy_client.stages.inference import Inference
-from syzygy_client.stages.losses import losses
+from syzygy_client.database.casts import cast_target
+from syzygy_client.judging.inference import Inference
+from syzygy_client.judging.losses import losses
 
 PRE, POST = "pre_deploy", "post_deploy"
 ID = ("id", f.BigAutoField(primary_key=True))
@@ -140,7 +140,7 @@ class DropTest(unittest.TestCase):
             (m.RunPython(opaque), []),
             (m.RunSQL("INSERT INTO a SELECT * FROM b"), []),
         ):
-            with mock.patch("syzygy_client.stages.drops.is_third_party", lambda _: False):  # billing is not installed
+            with mock.patch("syzygy_client.judging.drops.is_third_party", lambda _: False):  # billing is not installed
                 self.assertEqual(warned(("billing", PRE, operation), (POST, REMOVE)), rules)
 
     def test_a_custom_operation_may_copy(self):

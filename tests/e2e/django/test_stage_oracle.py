@@ -70,7 +70,7 @@ os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
 from django.core.wsgi import get_wsgi_application
 get_wsgi_application()
 from shop.models import Order
-from syzygy_client import presence
+from syzygy_client.daemon import presence
 presence.END_SECONDS = 30  # reports its shutdown on a loaded machine, too
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 while True:

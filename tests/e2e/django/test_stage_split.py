@@ -17,9 +17,9 @@ from django.db.migrations.state import ModelState, ProjectState
 from . import in_process  # noqa: F401
 
 # isort: split
+from syzygy_client.authoring.split import Staged, split
+from syzygy_client.judging.inference import Inference
 from syzygy_client.stages import Stage
-from syzygy_client.stages.inference import Inference
-from syzygy_client.stages.split import Staged, split
 
 PRE, POST, QUESTION, NONE = "PRE_DEPLOY", "POST_DEPLOY", "a question", "no stage"
 

@@ -7,12 +7,12 @@ from django.core.management.base import BaseCommand, CommandParser
 from django.db import DEFAULT_DB_ALIAS
 from django.db.utils import DatabaseError, InterfaceError
 
+from ..applying.migrating import configured
+from ..applying.recovery import Operator
+from ..daemon.round_rules import EXIT_DATABASE
+from ..database.fence import words_of
 from ..errors import ConfigurationError, RoundEnded
-from ..fence import words_of
-from ..recovery import Operator
-from ..rules import EXIT_DATABASE
 from ..settings import ROUNDS, RoundSettings
-from .migrating import configured
 
 
 class OperatorCommand(BaseCommand):

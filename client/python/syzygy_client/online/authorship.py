@@ -5,10 +5,10 @@ from typing import Any, Sequence
 
 from django.db.migrations import RunSQL
 
-from ..lint.sql import flat
-from ..statements import with_blocks_opened
-from ..writes import may_write
-from .step import Kind, Step
+from ..analysis.migration_sql import flat
+from ..analysis.sql.statements import with_blocks_opened
+from ..analysis.sql.writes import may_write
+from ..analysis.steps.step import Kind, Step
 
 _ASSIGNMENT = re.compile(r'\bUPDATE \S+ SET ("[^"]+"|\w+) = (\1(?:,| WHERE ))?')
 

@@ -17,12 +17,12 @@ from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
 from django.db.models import NOT_PROVIDED
 
-from ..lint.sql import flat
-from ..stages.config import Key, is_third_party
-from ..stages.constraints import mentioned_names, named, together
-from ..stages.fields import column, is_text
-from ..stages.operations import model_of, replay
-from ..text_files import read_text
+from ..analysis.migration_sql import flat
+from ..analysis.stage.config import Key, is_third_party
+from ..analysis.stage.constraints import mentioned_names, named, together
+from ..analysis.stage.fields import column, is_text
+from ..analysis.stage.operations import model_of, replay
+from ..base.text_files import read_text
 from .steps_file import source_path, steps_path
 
 RECENT_MIGRATIONS = 10  # a migration that this many follow in its app is taken to be deployed

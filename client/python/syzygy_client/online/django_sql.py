@@ -8,11 +8,11 @@ from django.db import router
 from django.db.backends.utils import names_digest, strip_quotes
 from django.db.migrations.state import ProjectState
 
-from ..casts import without_truncation
-from ..database_defaults import fills_with_one_value, is_unique, unique_default_sql
-from ..lint.sql import collecting_editor
-from ..patching import replaced
-from ..stages.footprints import Footprint, footprint
+from ..analysis.migration_sql import collecting_editor
+from ..base.patching import replaced
+from ..database.casts import without_truncation
+from ..database.column_defaults import fills_with_one_value, is_unique, unique_default_sql
+from .footprints import Footprint, footprint
 from .names import AssumedName
 
 PLACEHOLDER = "syzygy_default_"  # begins the text that stands for the value of a callable default

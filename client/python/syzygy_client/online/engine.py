@@ -7,8 +7,8 @@ import tempfile
 from contextlib import contextmanager
 from typing import Any, Iterator, List, Mapping, NamedTuple, Optional, Sequence
 
-from ..lint.program import Failed, run, start, without_settings
-from ..rules import EXIT_PLAN
+from ..base.program import Failed, run, start, without_settings
+from ..daemon.round_rules import EXIT_PLAN
 from .messages import reworded, reworded_guards
 
 LOCK_GROUPS = ("blocks", "rewrites")  # of lint rules

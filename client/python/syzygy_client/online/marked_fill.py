@@ -8,10 +8,10 @@ from typing import Any, Optional
 
 from django.db.migrations import RunSQL
 
-from ..statements import statements
-from .grammar import Backfill
+from ..analysis.sql.statements import statements
+from ..analysis.steps.grammar import Backfill
+from ..analysis.steps.step import Step, typed_step
 from .migration import is_written_atomic
-from .step import Step, typed_step
 
 FORM = "UPDATE table SET column = value WHERE column IS NULL"
 _NAME = r'(?:"[^"]+"|\w+)'

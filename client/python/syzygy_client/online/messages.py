@@ -5,7 +5,7 @@ import shlex
 import textwrap
 from typing import List, Sequence
 
-from ..plan import POST_DEPLOY, PRE_DEPLOY
+from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY
 
 _FILE = r"(?:\./)?\d{4}_\w+\.sql"
 _PLACE = rf"{_FILE}(?::\d+)*"

@@ -7,14 +7,14 @@ from typing import Any, ContextManager, Iterator, List
 from django.db import migrations, router, transaction
 from django.db.migrations.state import ProjectState
 
-from ..database_defaults import unique_default_sql
-from ..dropped.forecast import Forecast, forecast_operations
-from ..dropped.step import run_online_step
-from ..stages.operations import model_of
+from ..analysis.stage.operations import model_of
+from ..analysis.steps.step import Step
+from ..database.column_defaults import unique_default_sql
+from ..database.dropped.forecast import Forecast, forecast_operations
+from ..database.dropped.step import run_online_step
 from .django_sql import PLACEHOLDER, default_literals
 from .position import ALL_DONE, Position, Reached
 from .runner import Runner
-from .step import Step
 from .steps_file import StepsError, load
 
 

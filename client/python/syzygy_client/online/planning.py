@@ -8,13 +8,14 @@ from typing import Any, Callable, Dict, List, Optional, Sequence
 from django.db import migrations
 from django.db.migrations.state import ProjectState
 
-from ..forecast import is_plain_sql, uses_transaction
-from ..lint.sql import flat
-from ..plan import POST_DEPLOY, PRE_DEPLOY
-from ..stages.fields import null_note
-from ..stages.operations import model_of
-from ..statements import statements
-from ..table_locks import may_scan, table_locks
+from ..analysis.forecast import is_plain_sql, uses_transaction
+from ..analysis.migration_sql import flat
+from ..analysis.sql.statements import statements
+from ..analysis.sql.table_locks import may_scan, table_locks
+from ..analysis.stage.fields import null_note
+from ..analysis.stage.operations import model_of
+from ..analysis.steps.step import Kind, Step
+from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY
 from .binding import Binding, digest
 from .copies import copies_back
 from .django_sql import PLACEHOLDER, DjangoSql, OperationSql, as_written, down_of, replaced_indexes, simplified
@@ -24,7 +25,6 @@ from .messages import notes_within
 from .migration import is_written_atomic
 from .names import mentions
 from .recipes import steps_of
-from .step import Kind, Step
 from .steps_file import StepsFile
 
 _REMOVALS = (migrations.RemoveConstraint, migrations.RemoveIndex, migrations.AlterUniqueTogether)

@@ -4,12 +4,12 @@ import re
 from dataclasses import replace
 from typing import Any, List, Mapping, Optional
 
-from ..statements import statement_texts, statements
+from ..analysis.sql.statements import statement_texts, statements
+from ..analysis.steps.first_format import NAME
+from ..analysis.steps.grammar import SKIP_TRIGGERS, SKIP_TRIGGERS_IF_ALLOWED, Backfill, Verification
+from ..analysis.steps.step import Kind, Step, typed_step
 from .django_sql import PLACEHOLDER
 from .engine import Refused, SqlFile
-from .first_format import NAME
-from .grammar import SKIP_TRIGGERS, SKIP_TRIGGERS_IF_ALLOWED, Backfill, Verification
-from .step import Kind, Step, typed_step
 from .steps_file import MARKER
 
 _KNOWN_MARKERS = ("stage", "no-transaction", "down", "ignore")

@@ -14,21 +14,21 @@ from typing import Any, Callable, ContextManager, Iterator, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
-from ..activity import activity_of
-from ..casts import step_corrector
-from ..concurrent_indexes import find_index, guarding_indexes
-from ..databases import Postgres, lifted, state_of
-from ..dropped.forecast import forecast_sql
-from ..dropped.step import run_online_step
-from ..patching import replaced
-from ..row_waits import LIMIT_ROW_WAIT, commit_batch
-from ..statements import statement_texts
-from ..step_guard import limits_lock_waits
-from ..tenants.backend import has_tenants
+from ..analysis.sql.statements import statement_texts
+from ..analysis.steps.step import Kind, Step
+from ..base.patching import replaced
+from ..base.tenants_backend import has_tenants
+from ..database.activity import activity_of
+from ..database.backends import Postgres, lifted, state_of
+from ..database.casts import step_corrector
+from ..database.concurrent_indexes import find_index, guarding_indexes
+from ..database.dropped.forecast import forecast_sql
+from ..database.dropped.step import run_online_step
+from ..database.row_waits import LIMIT_ROW_WAIT, commit_batch
+from ..database.step_guard import limits_lock_waits
 from .authorship import is_generated
 from .names import with_live_names
 from .position import Position, Reached
-from .step import Kind, Step
 from .steps_file import StepsError, load
 from .unvalidated import unvalidated_hints
 

@@ -17,15 +17,15 @@ from typing import Any, List, Sequence
 from django.conf import settings
 from django.db.migrations import RunSQL
 
+from ..analysis.migration_source import shown_path
+from ..analysis.migration_sql import flat
+from ..analysis.steps import first_format, second_format
+from ..analysis.steps.grammar import Document
+from ..analysis.steps.step import Step
+from ..base.text_files import NotUtf8, read_text
+from ..daemon.round_rules import EXIT_PLAN
 from ..errors import ConfigurationError, SyzygyError
-from ..lint.source import shown_path
-from ..lint.sql import flat
-from ..rules import EXIT_PLAN
-from ..text_files import NotUtf8, read_text
-from . import first_format, second_format
-from .grammar import Document
 from .names import AssumedName
-from .step import Step
 
 MARKER = re.compile(r"(?m)^[ \t]*--[ \t]*syzygy:(\S+)[ \t]*(.*)\n?")
 FORMAT_SETTING = "SYZYGY_STEPS_FORMAT"

@@ -5,8 +5,8 @@ from typing import Any, Iterator
 
 from django.db import DatabaseError, InterfaceError
 
-from ..databases import state_of
-from ..sql_files import read_statements
+from ..database.backends import state_of
+from ..database.sql_files import read_statements
 
 _VIOLATIONS = ("23503", "23514")  # of a foreign key, of a CHECK
 _UNVALIDATED = (

@@ -5,13 +5,13 @@ from typing import Callable, Iterator, Optional
 
 from django.db import transaction
 
-from ..compare import Claim
-from ..databases import Postgres
+from ..daemon.plan import UP, Step
+from ..daemon.round_state import Claim
+from ..database.applier_wait import Patience
+from ..database.backends import Postgres
+from ..database.fence import Busy, Changed, Prerequisite, Target
+from ..database.heartbeat import beating
 from ..errors import SyzygyError
-from ..fence import Busy, Changed, Prerequisite, Target
-from ..heartbeat import beating
-from ..plan import UP, Step
-from ..waiting import Patience
 from .lead import Lead
 from .schemas import History, Tenant
 

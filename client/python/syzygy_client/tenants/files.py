@@ -12,10 +12,10 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.recorder import MigrationRecorder
 from django.db.migrations.state import ProjectState
 
+from ..analysis.migration_sql import load
+from ..applying.executor import DjangoPlan, names_of
+from ..database.fence import Name
 from ..errors import SyzygyError
-from ..executor import DjangoPlan, names_of
-from ..fence import Name
-from ..lint.sql import load
 from .schemas import History
 
 STATES_CACHED = 4  # rendered; a sweep alternates between few histories

@@ -6,15 +6,16 @@ from typing import Any, Dict, Iterator, List, Set
 
 from django.db.migrations.state import ProjectState
 
+from ..applying.executor import LeadStep
+from ..applying.migrating import LOOKS_ONLY, is_pre_deploy, voting
+from ..applying.tenant_failures import counted, named
+from ..base.patching import replaced
+from ..daemon.round_rules import EXIT_GATE, EXIT_NO_QUORUM, EXIT_PLAN
+from ..database.fence import Name
+from ..database.step_guard import is_guarded
 from ..errors import ConfigurationError, RoundEnded
-from ..executor import LeadStep
-from ..fence import Name
-from ..management.migrating import LOOKS_ONLY, is_pre_deploy, voting
-from ..patching import replaced
-from ..rules import EXIT_GATE, EXIT_NO_QUORUM, EXIT_PLAN
-from ..step_guard import is_guarded
 from . import selected
-from .errors import Paused, counted, named
+from .errors import Paused
 from .files import Goal
 from .lead import Applier, Lead, because_it_lacks, lead_history, of_later_releases
 from .leftovers import Leftovers

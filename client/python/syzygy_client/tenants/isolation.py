@@ -6,9 +6,9 @@ from typing import Any, Iterator
 from django.db import DatabaseError, migrations
 from django.db.migrations.state import ProjectState
 
-from ..forecast import is_plain_sql
-from ..lint.sql import flat
-from ..step_guard import is_guarded
+from ..analysis.forecast import is_plain_sql
+from ..analysis.migration_sql import flat
+from ..database.step_guard import is_guarded
 
 
 def runs_code(migration: Any) -> bool:

@@ -8,21 +8,21 @@ from django.apps import apps
 from django.core.management.base import BaseCommand
 from django.db import connections
 
-from ..compare import Claim
-from ..daemon import Daemon, Trouble, printable
-from ..databases import Postgres
-from ..deployment import is_paused
+from ..applying.executor import names_of
+from ..applying.observed.report import StepReport
+from ..applying.pre_deploy import step_stages
+from ..base.command_hints import command as manage_command
+from ..daemon.deployment_end import is_paused
+from ..daemon.http_client import Daemon, Trouble, printable
+from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY, step_key
+from ..daemon.progress import Progress
+from ..daemon.round_state import Claim
+from ..database.applier_wait import Patience, Wait, patience_of
+from ..database.backends import Postgres
+from ..database.fence import Busy, FencedOut, Name, Target
+from ..database.ledger import Ledger
 from ..errors import Unavailable
-from ..executor import names_of
-from ..fence import Busy, FencedOut, Name, Target
-from ..ledger import Ledger
-from ..observed.report import StepReport
-from ..plan import POST_DEPLOY, PRE_DEPLOY, step_key
-from ..progress import Progress
 from ..settings import RoundSettings
-from ..stages.planning import step_stages
-from ..suggestion import command as manage_command
-from ..waiting import Patience, Wait, patience_of
 from .errors import ReleaseTooOld
 from .files import Files, Goal
 from .notes import Note, Notes

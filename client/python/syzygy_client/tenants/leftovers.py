@@ -5,11 +5,11 @@ One query finds the tenants that need attention, so that an idle run visits no o
 
 from typing import List, Set
 
-from .. import kept_actions, kept_defaults, kept_removals
-from ..dropped import config
-from ..shared_statements import statement
-from ..take_back.unrestored import NotRestored
-from .errors import named
+from ..applying.old_code import defaults, delete_actions, removed_columns
+from ..applying.tenant_failures import named
+from ..applying.unrestored import NotRestored
+from ..database.dropped import config
+from ..database.shared_statements import statement
 from .lead import Lead, lead_history
 from .notes import Note
 from .schemas import Tenant, exists, list_tenants, query
@@ -73,7 +73,7 @@ class Leftovers:
         return list_tenants(self._connection, may_be_early=True)
 
     def _keeping(self) -> List[Tenant]:
-        schemas = {name for (name,) in query(self._connection, _KEEPING, kept_actions.PREFIX, kept_defaults.TABLE, kept_removals.MARK)}
+        schemas = {name for (name,) in query(self._connection, _KEEPING, delete_actions.PREFIX, defaults.TABLE, removed_columns.MARK)}
         return [tenant for tenant in self._tenants() if tenant.schema in schemas] if schemas else []
 
     def _applications(self, condition: str) -> Set[str]:

@@ -3,7 +3,7 @@
 import enum
 from typing import Any, Iterable, List, Set
 
-from ..databases import Postgres
+from ..database.backends import Postgres
 from .schemas import having_table
 
 TABLE = "tenant_notes"

@@ -7,18 +7,19 @@ from typing import Any, Iterator, List, Sequence
 from django.db import migrations, router
 from django.db.migrations.state import ProjectState
 
+from ..analysis.forecast import is_repeatable, scripts
+from ..analysis.migration_sql import flat
+from ..analysis.on_delete import changes_relations
+from ..analysis.sql.statements import statement_texts
+from ..analysis.stage.config import is_third_party
+from ..applying.executor import LeadStep, without_apps
+from ..applying.tenant_failures import TenantsFailed
+from ..applying.unfinished_steps import key_of
+from ..base.patching import replaced
+from ..daemon.plan import DOWN, PRE_DEPLOY
+from ..daemon.round_rules import EXIT_PLAN
 from ..errors import RoundEnded
-from ..executor import LeadStep, without_apps
-from ..forecast import is_repeatable, scripts
-from ..lint.sql import flat
-from ..on_delete import changes_relations
-from ..online.unfinished import key_of
-from ..patching import replaced
-from ..plan import DOWN, PRE_DEPLOY
-from ..rules import EXIT_PLAN
-from ..stages.config import is_third_party
-from ..statements import statement_texts
-from .errors import Paused, TenantsFailed
+from .errors import Paused
 from .files import Goal
 from .isolation import may_change_session, renew_session
 from .lead import Lead

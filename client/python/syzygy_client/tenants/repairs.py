@@ -6,15 +6,15 @@ from typing import Any, Callable, ContextManager, Dict, Iterator, Optional
 
 from django.db import connections
 
-from ..databases import Postgres
+from ..applying.recovery import Operator, interruption_text
+from ..applying.tenant_failures import named
+from ..applying.unfinished_steps import key_of
+from ..authoring.step_conversion import abandon
+from ..database.backends import Postgres
 from ..errors import ConfigurationError
 from ..online import position
-from ..online.conversion import abandon
 from ..online.steps_file import StepsError
-from ..online.unfinished import key_of
-from ..recovery import Operator, interruption_text
 from ..settings import RoundSettings
-from .errors import named
 from .schemas import Tenant, having_table, histories, inside, is_tenant_app, list_tenants, public, query, tenant_named
 
 

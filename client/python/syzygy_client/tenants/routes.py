@@ -12,17 +12,18 @@ from django.db import connections
 from django_tenants import utils
 from django_tenants.management.commands import SyncCommon
 
-from .. import chain, kept_defaults
-from ..databases import Postgres
-from ..dropped import config as dropped_config
+from ..applying.migrating import LOOKS_ONLY, configured, is_pre_deploy
+from ..applying.old_code import defaults
+from ..base import other_commands
+from ..base.patching import replaced
+from ..base.tenants_backend import has_tenants
+from ..database import postponed_operations
+from ..database.backends import Postgres
+from ..database.dropped import config as dropped_config
 from ..errors import ConfigurationError
-from ..management.migrating import LOOKS_ONLY, configured, is_pre_deploy
+from ..judging.checks import without_verdicts
 from ..online import position
-from ..patching import replaced
 from ..settings import RoundSettings, without_target
-from ..stages.checks import without_verdicts
-from ..take_back import postponed
-from .backend import has_tenants
 from .lead import Lead, require_files
 from .notes import Notes
 from .schemas import Tenant, exists, having_table, history_of, inside, public, query, quoted, registered
@@ -30,7 +31,7 @@ from .selected import creating, is_being_created
 from .signals import Signals, announce_end, announce_start, custom_command
 from .visit import Visit
 
-_BOOKKEEPING = ("django_migrations", position.TABLE, kept_defaults.TABLE, postponed.TABLE)
+_BOOKKEEPING = ("django_migrations", position.TABLE, defaults.TABLE, postponed_operations.TABLE)
 
 
 def is_led(connection: Any, options: Mapping[str, Any]) -> bool:
@@ -49,7 +50,7 @@ def is_led(connection: Any, options: Mapping[str, Any]) -> bool:
 def _our_actions() -> List[Any]:
     """The options that Django's command lacks."""
     ours, djangos = CommandParser(), CommandParser()
-    chain.command_class(chain.APP, "migrate")(no_color=True).add_arguments(ours)
+    other_commands.command_class(other_commands.APP, "migrate")(no_color=True).add_arguments(ours)
     django_migrate.Command().add_arguments(djangos)
     known = {action.dest for action in djangos._actions}
     return [action for action in ours._actions if action.dest not in known]
@@ -85,15 +86,15 @@ def handle(original: Callable[..., Any], command: Any, *args: Any, **options: An
     connection.set_schema_to_public()
     if command.sync_public:
         announce_start(public())
-    migrate = _lead_command() if command.sync_public else chain.command_class(chain.APP, "migrate")
+    migrate = _lead_command() if command.sync_public else other_commands.command_class(other_commands.APP, "migrate")
     migrate(stdout=command.stdout._out, stderr=command.stderr._out).execute(*args, **options)
     if command.sync_public:
         announce_end(public())
 
 
 def _lead_command() -> Any:
-    ours = chain.command_class(chain.APP, "migrate")
-    combined = chain.combine(custom_command() or ours, ours, "migrate")
+    ours = other_commands.command_class(other_commands.APP, "migrate")
+    combined = other_commands.combine(custom_command() or ours, ours, "migrate")
     if combined is None:
         raise ConfigurationError("TENANT_BASE_MIGRATE_COMMAND does not extend Django's migrate command; derive it from that command")
     return combined

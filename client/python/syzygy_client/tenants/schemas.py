@@ -10,11 +10,11 @@ from django.db import DatabaseError, InterfaceError, ProgrammingError, transacti
 from django_tenants import utils
 from django_tenants.routers import TenantSyncRouter
 
-from ..daemon import printable
-from ..databases import state_of
+from ..daemon.http_client import printable
+from ..database.backends import state_of
+from ..database.fence import Name
+from ..database.first_deployment import SCHEMAS_PER_QUERY
 from ..errors import ConfigurationError
-from ..fence import Name
-from ..first_deployment import SCHEMAS_PER_QUERY
 
 History = FrozenSet[Name]
 

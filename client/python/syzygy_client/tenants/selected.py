@@ -4,15 +4,15 @@ from typing import AbstractSet, Any, ContextManager, List, Optional, Sequence, S
 
 from django.db import transaction
 
+from ..applying.migrating import is_pre_deploy
+from ..applying.observed.rehearsal import refuse_copy
+from ..applying.pre_deploy import pending_stages
+from ..base.patching import replaced
+from ..daemon.plan import PRE_DEPLOY
+from ..daemon.round_rules import EXIT_PLAN
+from ..database.fence import Name
+from ..database.step_guard import is_guarded
 from ..errors import RoundEnded
-from ..fence import Name
-from ..management.migrating import is_pre_deploy
-from ..observed.rehearsal import refuse_copy
-from ..patching import replaced
-from ..plan import PRE_DEPLOY
-from ..rules import EXIT_PLAN
-from ..stages.planning import pending_stages
-from ..step_guard import is_guarded
 from .files import Goal, GoalExecutor
 from .lead import Lead, lead_history, require_files
 from .schemas import Tenant, history_of, is_tenant_app, list_tenants

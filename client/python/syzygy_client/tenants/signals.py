@@ -18,9 +18,9 @@ from django_tenants.migration_executors.base import run_migrations
 from django_tenants.signals import schema_migrated
 from django_tenants.utils import get_tenant_base_migrate_command_class
 
-from .. import chain
-from ..executor import DjangoPlan, idle
-from ..patching import replaced
+from ..applying.executor import DjangoPlan, idle
+from ..base import other_commands
+from ..base.patching import replaced
 from .isolation import forget_content_types
 from .lead import Lead
 from .schemas import Tenant
@@ -32,7 +32,7 @@ _patching = threading.RLock()  # sign-ups run in a server's threads
 def custom_command() -> Optional[Any]:
     """The class that TENANT_BASE_MIGRATE_COMMAND names, if it is the project's own."""
     chosen = get_tenant_base_migrate_command_class()
-    return None if chosen in (django_migrate.Command, chain.command_class(chain.APP, "migrate")) else chosen
+    return None if chosen in (django_migrate.Command, other_commands.command_class(other_commands.APP, "migrate")) else chosen
 
 
 def announce_start(tenant: Tenant) -> None:

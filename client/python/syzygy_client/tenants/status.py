@@ -5,10 +5,10 @@ import threading
 from contextlib import suppress
 from typing import NamedTuple, Optional, Tuple
 
-from ..daemon import Daemon, Message, Trouble, segment
+from ..applying.tenant_failures import NAMES_MAX
+from ..daemon.http_client import Daemon, Message, Trouble, segment
 from ..errors import SyzygyError
 from ..settings import Settings
-from .errors import NAMES_MAX
 
 PRE_DEPLOY_WORK, POST_DEPLOY_WORK, REVERT_WORK = "WORK_PRE_DEPLOY", "WORK_POST_DEPLOY", "WORK_REVERT"
 REPORT_SECONDS = 2.0

@@ -3,9 +3,10 @@
 import time
 from typing import Callable, Dict, List, Sequence
 
+from ..applying.tenant_failures import TenantsFailed, counted
+from ..database.fence import FencedOut
 from ..errors import Unavailable
-from ..fence import FencedOut
-from .errors import Paused, TenantsFailed, counted
+from .errors import Paused
 from .files import Goal
 from .lead import Lead
 from .schemas import Tenant, exists, histories

@@ -8,22 +8,22 @@ from typing import Any, Callable, Iterator, List, Set
 
 from django.core.management.base import BaseCommand
 
-from ..dropped.keeper import Keeper
+from ..applying.dropped_keeper import Keeper
+from ..applying.executor import DjangoPlan, Lost, Run, step_of, user_and_host, without_apps
+from ..applying.migrating import CHANGES_MAX, watching
+from ..applying.observed.observer import Observer
+from ..applying.old_code.keeping import drop_kept, keeping
+from ..applying.recovery import interruption_text
+from ..applying.unfinished_steps import key_of
+from ..base.patching import replaced
+from ..daemon.plan import PRE_DEPLOY, UNKNOWN, Plan, Step
+from ..daemon.progress import Progress
+from ..daemon.round_rules import EXIT_DISAGREE, EXIT_INDETERMINATE
+from ..database.fence import Changed, Name, Unfinished
+from ..database.step_guard import is_guarded
 from ..errors import RoundEnded
-from ..executor import DjangoPlan, Lost, Run, step_of, user_and_host, without_apps
-from ..fence import Changed, Name, Unfinished
-from ..kept import drop_kept, keeping
-from ..management.migrating import CHANGES_MAX, watching
-from ..observed.observer import Observer
 from ..online.runner import Runner
-from ..online.unfinished import key_of
 from ..operations import CreateIfMissing
-from ..patching import replaced
-from ..plan import PRE_DEPLOY, UNKNOWN, Plan, Step
-from ..progress import Progress
-from ..recovery import interruption_text
-from ..rules import EXIT_DISAGREE, EXIT_INDETERMINATE
-from ..step_guard import is_guarded
 from .errors import Paused
 from .fence import TenantTarget
 from .files import Goal, GoalExecutor, awaits_finish

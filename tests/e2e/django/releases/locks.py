@@ -21,7 +21,7 @@ def no_scan_under_lock() -> Iterator[None]:
     if connection.vendor != "postgresql":
         yield
         return
-    from syzygy_client.statements import statement_texts  # the test puts the client on the path
+    from syzygy_client.analysis.sql.statements import statement_texts  # the test puts the client on the path
 
     tables = [table for (table,) in _query(IN_USE)]
 

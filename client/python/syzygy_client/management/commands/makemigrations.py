@@ -15,20 +15,20 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.writer import MigrationWriter
 
-from syzygy_client import chain
-from syzygy_client.lint.options import Invalid, add_shared, complete
-from syzygy_client.lint.program import Failed
-from syzygy_client.lint.project import Project
-from syzygy_client.lint.report import render
-from syzygy_client.lint.source import shown_path
-from syzygy_client.lint.sql import Key
+from syzygy_client.analysis.migration_source import shown_path
+from syzygy_client.analysis.migration_sql import Key
+from syzygy_client.analysis.stage.config import enabled, uses_django_syzygy
+from syzygy_client.authoring.lint.options import Invalid, add_shared, complete
+from syzygy_client.authoring.lint.project import Project
+from syzygy_client.authoring.lint.report import render
+from syzygy_client.authoring.step_saving import remove_steps
+from syzygy_client.authoring.take_back.command import TakeBack
+from syzygy_client.authoring.writing import SplitsMigrations
+from syzygy_client.base import other_commands
+from syzygy_client.base.program import Failed
+from syzygy_client.judging.checks import without_verdicts
+from syzygy_client.judging.inference import Inference
 from syzygy_client.online.binding import stale_steps
-from syzygy_client.online.saving import remove_steps
-from syzygy_client.stages.checks import without_verdicts
-from syzygy_client.stages.config import enabled, uses_django_syzygy
-from syzygy_client.stages.inference import Inference
-from syzygy_client.stages.writing import SplitsMigrations
-from syzygy_client.take_back.command import TakeBack
 
 if uses_django_syzygy():
     from syzygy.management.commands import makemigrations as base
@@ -43,7 +43,7 @@ class Command(base.Command, SplitsMigrations):
     has_taken_back = False
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
-        return object.__new__(chain.makemigrations_command(cls) if cls is Command and not (args or named) else cls)
+        return object.__new__(other_commands.makemigrations_command(cls) if cls is Command and not (args or named) else cls)
 
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)

@@ -15,16 +15,10 @@ from django.core.management.base import CommandParser, OutputWrapper
 from django.core.management.commands import migrate as django_migrate
 from django.db import connections
 
-from syzygy_client import chain, regions, rules
-from syzygy_client.daemon import Daemon, segment
-from syzygy_client.database_defaults import preserving_defaults
-from syzygy_client.dropped.keeper import Keeper
-from syzygy_client.errors import ConfigurationError, Refused, RoundEnded
-from syzygy_client.executor import WAITING, Lost, Run
-from syzygy_client.fence import Changed, FenceDenied, Target, Unfinished
-from syzygy_client.interrupts import Interrupted, Interrupts, unmasked
-from syzygy_client.kept import drop_kept, has_kept
-from syzygy_client.management.migrating import (
+from syzygy_client.analysis.stage import config as stage_config
+from syzygy_client.applying.dropped_keeper import Keeper
+from syzygy_client.applying.executor import WAITING, Lost, Run
+from syzygy_client.applying.migrating import (
     CHANGES_MAX,
     CLIENT_VERSION,
     LOOKS_ONLY,
@@ -35,23 +29,30 @@ from syzygy_client.management.migrating import (
     voting,
     watching,
 )
-from syzygy_client.management.migrating import VOTE_MAX as VOTE_MAX  # a released name
-from syzygy_client.management.migrating import configured as configured
-from syzygy_client.management.round import Round
-from syzygy_client.observed import rehearsal, report
-from syzygy_client.observed.observer import Observer
+from syzygy_client.applying.migrating import VOTE_MAX as VOTE_MAX  # a released name
+from syzygy_client.applying.migrating import configured as configured
+from syzygy_client.applying.observed import rehearsal, report
+from syzygy_client.applying.observed.observer import Observer
+from syzygy_client.applying.old_code.keeping import drop_kept, has_kept
+from syzygy_client.applying.pre_deploy import PreDeployOption, guessed_steps, step_stages
+from syzygy_client.applying.round import Round
+from syzygy_client.applying.unfenced import waiting_for_locks
+from syzygy_client.base import other_commands
+from syzygy_client.base.interrupts import Interrupted, Interrupts, unmasked
+from syzygy_client.base.patching import replaced
+from syzygy_client.base.tenants_backend import has_tenants
+from syzygy_client.daemon import regions, round_rules
+from syzygy_client.daemon.http_client import Daemon, segment
+from syzygy_client.daemon.optional_fields import OF_JOIN, OptionalFields
+from syzygy_client.daemon.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
+from syzygy_client.daemon.progress import Progress
+from syzygy_client.database.column_defaults import preserving_defaults
+from syzygy_client.database.fence import Changed, FenceDenied, Target, Unfinished
+from syzygy_client.database.step_guard import is_guarded
+from syzygy_client.errors import ConfigurationError, Refused, RoundEnded
+from syzygy_client.judging.checks import without_verdicts
 from syzygy_client.operations import CreateIfMissing
-from syzygy_client.optional_fields import OF_JOIN, OptionalFields
-from syzygy_client.patching import replaced
-from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
-from syzygy_client.progress import Progress
 from syzygy_client.settings import BARRIER, ROUNDS, RoundSettings, without_target
-from syzygy_client.stages import config as stage_config
-from syzygy_client.stages.checks import without_verdicts
-from syzygy_client.stages.planning import PreDeployOption, guessed_steps, step_stages
-from syzygy_client.step_guard import is_guarded
-from syzygy_client.tenants.backend import has_tenants
-from syzygy_client.unfenced import waiting_for_locks
 
 if TYPE_CHECKING:
     from syzygy_client.tenants.fleet import Fleet
@@ -73,7 +74,7 @@ class Command(_Base):
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
-        chosen = chain.migrate_command(cls) if cls is Command and not (args or named) else cls
+        chosen = other_commands.migrate_command(cls) if cls is Command and not (args or named) else cls
         return object.__new__(chosen) if issubclass(chosen, cls) else chosen()
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -323,7 +324,7 @@ class _Waiter(Migrate):
                             raise RoundEnded(
                                 f"timed out after {self.options['quorum_timeout']} s waiting for {pending}. "
                                 "Check that the pipeline has run migrate for this release",
-                                rules.EXIT_NO_QUORUM,
+                                round_rules.EXIT_NO_QUORUM,
                             )
                         time.sleep(WAIT_POLL_SECONDS)
                 self.record_release(self.manifest())
@@ -428,16 +429,18 @@ class _Alone(Migrate):
                 self.django(run.guarding(self.executor))
                 run.finish()
             except Unfinished as unfinished:
-                raise RoundEnded(str(unfinished), rules.EXIT_INDETERMINATE) from None
+                raise RoundEnded(str(unfinished), round_rules.EXIT_INDETERMINATE) from None
             except Changed as changed:
                 self.say(f"{changed}; planning again")
                 continue
             except Lost as lost:
-                raise RoundEnded(f"{lost}. Inspect the database before you rerun this command", rules.EXIT_INDETERMINATE) from lost
+                raise RoundEnded(f"{lost}. Inspect the database before you rerun this command", round_rules.EXIT_INDETERMINATE) from lost
             if plan or announces:
                 self._tell_daemon(target, is_done=True)
             return
-        raise RoundEnded("another process keeps applying and reverting migrations; stop it, then rerun this command", rules.EXIT_DISAGREE)
+        raise RoundEnded(
+            "another process keeps applying and reverting migrations; stop it, then rerun this command", round_rules.EXIT_DISAGREE
+        )
 
     def _progress(self, _: int, step: str, progress: Progress) -> None:
         """Django prints all other progress."""

@@ -8,11 +8,11 @@ from typing import Any, List
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from syzygy_client.lint.options import Invalid, add_selection, add_shared, complete
-from syzygy_client.lint.program import Failed
-from syzygy_client.lint.project import Project
-from syzygy_client.lint.report import OUTPUTS, Report, read_baseline, render, write_baseline
-from syzygy_client.lint.selection import choose
+from syzygy_client.authoring.lint.options import Invalid, add_selection, add_shared, complete
+from syzygy_client.authoring.lint.project import Project
+from syzygy_client.authoring.lint.report import OUTPUTS, Report, read_baseline, render, write_baseline
+from syzygy_client.authoring.lint.selection import choose
+from syzygy_client.base.program import Failed
 
 
 class Command(BaseCommand):

@@ -5,10 +5,10 @@ from typing import Any, Optional
 from django.core.management.base import CommandParser
 from django.db import connections
 
+from syzygy_client.applying.recovery import FAILED, SUCCEEDED
+from syzygy_client.base.tenants_backend import add_schema_option, has_tenants
 from syzygy_client.management.repair import OperatorCommand
-from syzygy_client.recovery import FAILED, SUCCEEDED
 from syzygy_client.settings import RoundSettings, without_target
-from syzygy_client.tenants.backend import add_schema_option, has_tenants
 
 
 class Command(OperatorCommand):

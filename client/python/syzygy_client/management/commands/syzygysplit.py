@@ -8,15 +8,15 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.migrations.loader import MigrationLoader
 
-from syzygy_client.lint.program import Failed
-from syzygy_client.online.conversion import Conversion, abandon
+from syzygy_client.analysis.stage.config import Key, is_third_party
+from syzygy_client.authoring.step_conversion import Conversion, abandon
+from syzygy_client.base.program import Failed
+from syzygy_client.base.tenants_backend import add_schema_option, has_tenants
+from syzygy_client.base.text_files import NotUtf8
+from syzygy_client.daemon.plan import POST_DEPLOY, PRE_DEPLOY
+from syzygy_client.daemon.round_rules import EXIT_PLAN
 from syzygy_client.online.engine import Refused
 from syzygy_client.online.planning import supports_steps
-from syzygy_client.plan import POST_DEPLOY, PRE_DEPLOY
-from syzygy_client.rules import EXIT_PLAN
-from syzygy_client.stages.config import Key, is_third_party
-from syzygy_client.tenants.backend import add_schema_option, has_tenants
-from syzygy_client.text_files import NotUtf8
 
 
 class Command(BaseCommand):

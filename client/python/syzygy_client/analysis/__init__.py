@@ -1,0 +1,1 @@
+"""What SQL, Python code and single operations do, read without running them."""

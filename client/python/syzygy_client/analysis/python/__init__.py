@@ -1,0 +1,1 @@
+"""Reads the functions of data migrations."""

@@ -1,0 +1,1 @@
+"""Reads PostgreSQL statements by their words."""

@@ -1,0 +1,1 @@
+"""The stage of one operation, and the settings that override it."""

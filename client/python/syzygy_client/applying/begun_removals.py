@@ -1,0 +1,30 @@
+"""The removals whose release has begun with their post-deploy copies.
+
+After its pre-deploy stage, such a release leaves the same migrations pending as two releases of which the second must wait. This record
+tells them apart, so that a retry or another region is not refused halfway. A later pre-deploy stage drops the table.
+"""
+
+from typing import AbstractSet, Any, Set
+
+from ..analysis.stage.config import Key
+
+TABLE = "syzygy_begun_removals"
+
+
+def begun_removals(connection: Any) -> Set[Key]:
+    with connection.cursor() as cursor:
+        if TABLE not in connection.introspection.table_names(cursor):
+            return set()
+        cursor.execute(f"SELECT app, name FROM {TABLE}")
+        return {(app, name) for app, name in cursor.fetchall()}
+
+
+def record_removals(connection: Any, keys: AbstractSet[Key]) -> None:
+    """`keys` are all that are pending."""
+    known = begun_removals(connection)
+    with connection.cursor() as cursor:
+        if keys - known:
+            cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} (app varchar(255) NOT NULL, name varchar(255) NOT NULL)")
+            cursor.executemany(f"INSERT INTO {TABLE} VALUES (%s, %s)", sorted(keys - known))
+        elif known and not keys:
+            cursor.execute(f"DROP TABLE IF EXISTS {TABLE}")

@@ -1,0 +1,1 @@
+"""What ``migrate`` keeps in the database until old code has stopped."""

@@ -1,0 +1,212 @@
+"""Divides the migrations that ``makemigrations`` detected into pre-deploy migrations, those that need a decision, and post-deploy ones.
+
+Operations change their order only if their footprints do not conflict. A pre-deploy migration does not depend on a waiting post-deploy
+migration unless it has to. The app's last new migration does, so that the graph keeps one leaf.
+"""
+
+import enum
+from dataclasses import dataclass
+from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
+
+from django.db import migrations
+from django.db.migrations.autodetector import MigrationAutodetector
+from django.db.migrations.state import ProjectState
+
+from ..analysis.stage.config import Key
+from ..analysis.stage.constraints import together
+from ..analysis.stage.operations import advance
+from ..analysis.stage.verdict import UNKNOWN_EFFECT, Kind, Verdict, ambiguous
+from ..judging.inference import Inference
+from ..judging.reviewer import Reviewer
+from ..judging.waiting import Waiting
+from ..online.footprints import Footprint, footprint
+from ..stages import Stage
+from .halves import AskDefault, Halves
+from .renames import Changes, renames_first
+
+
+class Staged(NamedTuple):
+    """A new migration. It has a stage, or a question, or neither if it does not change the database."""
+
+    migration: Any
+    stage: Optional[Stage] = None
+    question: str = ""  # continues "it ..."
+    waits_for: Tuple[Key, ...] = ()  # existing post-deploy migrations that have to be applied before this pre-deploy one
+    asked: Tuple[Verdict, ...] = ()  # the ambiguous verdicts behind the question
+
+
+class _Group(enum.IntEnum):
+    EARLY = 0
+    UNDECIDED = 1
+    LATE = 2
+
+
+@dataclass
+class _Step:
+    original: Any  # the detected migration
+    operation: Any
+    verdict: Verdict
+    footprint: Footprint
+    follows: List[Key]  # the waiting migrations that it conflicts with
+    before: Sequence["_Step"] = ()  # the earlier steps that it conflicts with
+    is_needed_early: bool = False
+    group: _Group = _Group.EARLY
+    migration: Any = None  # the new migration, once it is built
+
+
+def split(
+    changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "", online: bool = False, early_keys: Sequence[Any] = ()
+) -> List[Staged]:
+    """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for the rest."""
+    waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
+    final = _after(waiting.state, ordered)
+    reviewer = Reviewer(waiting.state.clone(), final, inference.connection)
+    steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, early_keys), online)
+    _assign_groups(steps)
+    result = _Assembly(waiting, name).of(ordered, steps)
+    if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
+        return [Staged(migration, question="could not be split: the parts would produce different models") for migration in ordered]
+    return result
+
+
+def state_after(state: ProjectState, changes: Changes) -> ProjectState:
+    return _after(state, _in_order(renames_first(changes)))
+
+
+def _key(migration: Any) -> Key:
+    return migration.app_label, migration.name
+
+
+def _in_order(changes: Changes) -> List[Any]:
+    """Models are renamed as early as possible, because the operations of other apps use the new names without depending on the rename."""
+    left = {_key(migration): migration for app in sorted(changes) for migration in changes[app]}
+    ordered: List[Any] = []
+    while left:
+        ready = [key for key, migration in left.items() if not any(tuple(one) in left for one in migration.dependencies)]
+        renaming = [key for key in ready if any(isinstance(one, migrations.RenameModel) for one in left[key].operations)]
+        ordered += [left.pop(key) for key in renaming or ready or list(left)]
+    return ordered
+
+
+def _after(state: ProjectState, ordered: List[Any]) -> ProjectState:
+    state = state.clone()
+    for migration in ordered:
+        for operation in migration.operations:
+            advance(state, migration.app_label, operation)
+    return state
+
+
+def _comparable(state: ProjectState) -> Dict[Key, Any]:
+    """Fields are compared by their arguments, because some contain other fields. The order of indexes and constraints does not matter."""
+    deconstruct = MigrationAutodetector(state, state).deep_deconstruct
+
+    def options(model: Any) -> Dict[str, Any]:
+        by_name = {kind: {one.name: one for one in model.options.get(kind, ())} for kind in ("indexes", "constraints")}
+        sets = {kind: together(model, kind) for kind in ("unique_together", "index_together")}
+        return {name: value for name, value in {**model.options, **by_name, **sets}.items() if value}
+
+    return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
+
+
+def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Halves, online: bool) -> List[_Step]:
+    steps = []
+    for migration in ordered:
+        app = migration.app_label
+        for whole in migration.operations:
+            for operation, verdict in halves.of(app, whole):
+                follows = waiting.conflicts(waiting.footprint(app, operation, reviewer.state, online))
+                steps.append(_Step(migration, operation, verdict, footprint(app, operation, reviewer.state), follows))
+            advance(reviewer.state, app, whole)
+    return steps
+
+
+def _assign_groups(steps: List[_Step]) -> None:
+    for number, step in reversed(list(enumerate(steps))):
+        needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
+        step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
+    for number, step in enumerate(steps):
+        step.before = [earlier for earlier in steps[:number] if earlier.footprint.conflicts(step.footprint)]
+        last = max(step.before, key=lambda earlier: earlier.group, default=None)
+        step.group = max(_own_group(step), last.group if last else _Group.EARLY)
+        if last and step.group is _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
+            why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
+            step.verdict = ambiguous(why, step.verdict.rule)
+
+
+def _own_group(step: _Step) -> _Group:
+    if step.verdict.kind is Kind.AMBIGUOUS:  # an unknown operation may be needed by any later one
+        return _Group.EARLY if step.verdict.rule == UNKNOWN_EFFECT else _Group.UNDECIDED
+    can_wait = bool(step.follows) and not step.is_needed_early
+    return _Group.LATE if step.verdict.kind is Kind.POST_DEPLOY or can_wait else _Group.EARLY
+
+
+class _Assembly:
+    """Builds the migrations: for each group in turn, one from the operations of each detected migration."""
+
+    def __init__(self, waiting: Waiting, name: str) -> None:
+        self._waiting, self._name = waiting, name
+        self._result: List[Staged] = []
+        self._numbers: Dict[str, int] = {}  # by app, as are the next two
+        self._latest: Dict[str, Any] = {}
+        self._loose_leaves: Dict[str, List[Key]] = {}  # the previous leaf, until a new migration depends on it
+        self._replacements: Dict[Key, List[Any]] = {}  # the dependencies that take the place of one on a detected migration
+
+    def of(self, ordered: List[Any], steps: List[_Step]) -> List[Staged]:
+        for original in ordered:
+            if original.app_label not in self._numbers:
+                self._numbers[original.app_label] = MigrationAutodetector.parse_number(original.name) or 1
+                self._loose_leaves[original.app_label] = [one for one in original.dependencies if one[0] == original.app_label]
+        for group in _Group:
+            for original in ordered:
+                self._add(original, group, [step for step in steps if step.original is original and step.group is group])
+        for app, leaves in self._loose_leaves.items():
+            if leaves and app in self._latest:
+                joined = self._latest[app]
+                self._result.append(Staged(self._migration(app, [], [*leaves, _key(joined)], f"merge_{joined.name.partition('_')[2]}")))
+        return self._result
+
+    def _add(self, original: Any, group: _Group, steps: List[_Step]) -> None:
+        app = original.app_label
+        needs = [one for needed in original.dependencies for one in self._replacements.get(tuple(needed), [needed])]
+        follows = list(dict.fromkeys(key for step in steps for key in step.follows))
+        if group is not _Group.LATE:
+            needs = self._waiting.avoiding(needs)
+        if app in self._latest:
+            loose = self._loose_leaves[app] if group is _Group.LATE else []
+            needs = [*loose, _key(self._latest[app]), *(one for one in needs if one[0] != app)]
+        needs += (_key(one.migration) for step in steps for one in step.before if one.original.app_label != app)
+        for key in follows:
+            if not self._waiting.is_before(key, needs):
+                needs = [*(one for one in needs if one[0] != key[0] or not self._waiting.is_before(tuple(one), [key])), key]
+        # To Django, a migration that is reached only through another app is still a leaf.
+        reached = [leaf for leaf in self._loose_leaves[app] if steps and self._waiting.is_before(leaf, needs)]
+        needs = list(dict.fromkeys([*needs, *reached]))
+        if not steps:
+            self._replacements[_key(original)] = needs
+            return
+        initial = original.initial if group is _Group.EARLY else None
+        migration = self._migration(app, [step.operation for step in steps], needs, self._name, initial)
+        self._replacements[_key(original)] = [_key(migration)]
+        for step in steps:
+            step.migration = migration
+        self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if leaf not in reached]
+        waits_for = () if group is _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
+        asked = tuple(step.verdict for step in steps if step.verdict.kind is Kind.AMBIGUOUS)
+        self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for, asked))
+
+    def _migration(self, app: str, operations: List[Any], dependencies: List[Any], name: str, initial: Optional[bool] = None) -> Any:
+        migration = migrations.Migration("", app)
+        migration.operations, migration.dependencies, migration.initial = operations, dependencies, initial
+        migration.name = f"{self._numbers[app]:04}_{(name or migration.suggest_name())[:100]}"
+        self._numbers[app] += 1
+        self._latest[app] = migration
+        return migration
+
+
+def _stage_or_question(group: _Group, steps: List[_Step]) -> Tuple[Optional[Stage], str]:
+    questions = [step.verdict.why for step in steps if step.verdict.kind is Kind.AMBIGUOUS]
+    if questions or group is _Group.UNDECIDED:
+        return None, "; it also ".join(questions) or "depends on a migration that needs a decision"
+    if all(step.verdict.kind is Kind.EITHER for step in steps):
+        return None, ""
+    return (Stage.PRE_DEPLOY if group is _Group.EARLY else Stage.POST_DEPLOY), ""

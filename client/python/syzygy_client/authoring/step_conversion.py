@@ -1,0 +1,221 @@
+"""Gives steps to an existing migration, whose operations stay as they are."""
+
+import os
+import sys
+from contextlib import suppress
+from importlib import invalidate_caches
+from importlib.util import cache_from_source
+from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
+
+from django.db import DatabaseError, migrations, transaction
+from django.db.migrations.autodetector import MigrationAutodetector
+from django.db.migrations.loader import MigrationLoader
+from django.db.migrations.state import ProjectState
+from django.db.migrations.writer import MigrationWriter
+
+from ..analysis.migration_source import shown_path
+from ..analysis.stage.config import ENABLED, Key, enabled
+from ..analysis.stage.operations import advance
+from ..analysis.stage.verdict import Kind, Verdict
+from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY
+from ..database.fence import words_of
+from ..errors import SyzygyError
+from ..judging.checks import applied_in, objections
+from ..judging.inference import GENERATED, QUESTION, Inference, is_generatable, keeping_names
+from ..judging.losses import SHARED_DEFAULT, losses
+from ..judging.marked_backfills import backfill_advice, marked_operations
+from ..judging.reviewer import Reviewer
+from ..judging.waiting import unfinished_footprints
+from ..online.binding import last_part, order_advice, parallel_changes
+from ..online.engine import Engine, Refused
+from ..online.footprints import footprint
+from ..online.marked_fill import fill_step
+from ..online.planning import Planned, Planner
+from ..online.runner import Runner
+from ..online.steps_file import StepsError, StepsFile, source_path, steps_path
+from .halves import can_bridge
+from .step_saving import add_dependencies, save, warnings
+
+ABANDON_LOCK_TIMEOUT = "2s"
+_STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITHER: ""}
+
+
+class Conversion:
+    """Of one migration. Its methods yield what they did, and raise :class:`Refused` before they write anything."""
+
+    def __init__(
+        self, loader: MigrationLoader, key: Key, connection: Any, program: str, flags: Sequence[str], command: Sequence[str]
+    ) -> None:
+        self._key, self._migration, self._connection = key, loader.graph.nodes[key], connection
+        self._inference, self._engine = Inference(loader, connection, program), Engine(program, flags, command)
+        self._program = program
+        self._has_trigger = any(flag.startswith(("--reverse", "--fill")) for flag in flags)  # which lasts from one stage to the other
+        self._later = set(loader.graph.backwards_plan(key)) - {key}
+        self._path = source_path(self._migration)
+        self._finished_by: str = getattr(self._migration, "finished_by", "")
+        self.warnings: List[str] = []
+
+    def write(self, answer: str, inspects: bool) -> Iterator[str]:
+        """`answer` is the stage that the user chose, if any. `inspects`: read the database's own triggers and indexes."""
+        if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
+            raise Refused("that database has applied it, so its tables are no longer those that the steps will find")
+        for loss in losses(self._inference, {self._key}):
+            if loss.rule == SHARED_DEFAULT and not loss.needs_only_steps:
+                raise Refused(f"it {loss.why}.\nhint: {loss.hint()}")
+        state = self._state_before()
+        if marked_operations(self._migration):
+            planned = self._plan_backfill(answer)
+        else:
+            planned = self._plan(Planner(self._migration, state, self._connection, self._engine, inspects), state, answer)
+        attributes: Dict[str, Optional[str]] = {}
+        if planned.stage and enabled():
+            attributes = {"stage": planned.stage, QUESTION: None}
+            if getattr(self._migration, GENERATED, planned.stage) != planned.stage:
+                attributes[GENERATED] = None
+        needs_finishing = planned.is_deferred and not self._finished_by
+        if needs_finishing:
+            self._refuse_dependents(state)
+        if planned.binding and planned.file.steps:
+            yield from self._follow_parallel_changes()
+        if needs_finishing:
+            finishing = self._write_finishing()
+            attributes["finished_by"] = os.path.basename(finishing)[: -len(".py")]
+            yield f"wrote {shown_path(finishing)}, which runs the post-deploy steps"
+        save(self._path, self._migration, planned, attributes)
+        self.warnings += warnings(self._migration, planned)
+        if planned.file.steps:
+            yield f"wrote {shown_path(steps_path(self._path))}"
+            yield from (f"note: {note}" for note in dict.fromkeys(planned.notes))
+        if enabled():
+            self.warnings += self._objections()
+        if not (planned.file.steps or self.warnings):
+            yield f"{self._migration} needs no steps"
+
+    def remove(self) -> Iterator[str]:
+        if self._finished_by:
+            raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and repeat the change")
+        save(self._path, self._migration, None, {})
+        yield f"{self._migration} now runs as written"
+
+    def _follow_parallel_changes(self) -> Iterator[str]:
+        """The steps assume the migrations of a merged branch, so no database may run them first."""
+        parallel = parallel_changes(self._inference, self._key)
+        applied = applied_in(self._connection) if parallel else set()
+        parts = [(app, last_part(self._inference.graph.nodes[app, name])) for app, name in parallel]
+        parts = [key if part in self._later else part for key, part in zip(parallel, parts)]
+        if self._key in applied and not applied.issuperset(parts):
+            raise Refused(
+                f"this database has applied it before {'.'.join(parallel[0])}, which changes its fields. "
+                f"{order_advice(self._migration, parallel)} On a development database, run migrate, and then this command"
+            )
+        if parts:
+            add_dependencies(self._path, parts)
+        yield from (f"{self._migration} now depends on {'.'.join(part)}" for part in parts)
+
+    def _objections(self) -> Iterator[str]:
+        """Why the migration cannot ship in its new form."""
+        invalidate_caches()
+        with suppress(OSError):  # a file that was rewritten within a second, at the same size, would be loaded from this cache
+            os.remove(cache_from_source(self._path))
+        sys.modules.pop(type(self._migration).__module__, None)
+        for message in objections(MigrationLoader(None), self._connection, self._program, self._key):
+            yield f"{message.obj} cannot ship yet.\ndetail: {message.msg}\nhint: {message.hint}"
+
+    def _state_before(self) -> ProjectState:
+        """Includes the migrations of other apps that do not depend on it, because their foreign keys follow a changed primary key."""
+        state = self._inference.empty_state()
+        for migration in self._inference.ordered:
+            if (migration.app_label, migration.name) not in {self._key, *self._later}:
+                migration.mutate_state(state, preserve=False)
+        return state
+
+    def _plan_backfill(self, answer: str) -> Planned:
+        step = fill_step(self._migration)
+        if step is None:
+            raise Refused(f"its backfill cannot be resumed safely. {backfill_advice(self._migration, self._connection)}")
+        return Planned(StepsFile([step]), answer)
+
+    def _plan(self, planner: Planner, state: ProjectState, answer: str) -> Planned:
+        verdict = self._inference.verdict(self._key)
+        of_operations = [(operation, one) for operation, found in self._verdicts(state) for one in found]
+        rules = {one.rule for _, one in of_operations}
+        renames = [operation for operation, one in of_operations if one.rule == "rename-column"]
+        if "rename-table" in rules or not all(can_bridge(self._key[0], one, state) for one in renames):
+            if verdict.kind is Kind.AMBIGUOUS:
+                raise Refused(
+                    f"no steps can rename a table or a primary key. {keeping_names([one for _, one in of_operations])}set its stage"
+                )
+            renames = []
+        if self._finished_by and hasattr(self._migration, GENERATED) and renames:
+            return planner.within(PRE_DEPLOY, renames)
+        if not (self._finished_by or renames or self._has_trigger):
+            if verdict.kind is not Kind.AMBIGUOUS and answer in ("", _STAGES[verdict.kind]):
+                return planner.within(_STAGES[verdict.kind])
+            needed = {_STAGES[one.kind] for _, one in of_operations if one.rule and one.kind is not Kind.AMBIGUOUS}
+            if answer and needed <= {answer} and "add-not-null-column" not in rules:
+                planned = planner.within(answer)
+                planned.stage = answer
+                return planned
+        planned = planner.across(answer)
+        if planned.is_deferred and not enabled():
+            raise Refused(f"its steps belong to both stages. Set {ENABLED} = True")
+        if self._finished_by and not planned.is_deferred:
+            raise Refused(f"it no longer needs {self._finished_by}. Remove finished_by here, and finishes there")
+        return planned
+
+    def _verdicts(self, state: ProjectState) -> Iterator[Tuple[Any, List[Verdict]]]:
+        reviewer = Reviewer(state.clone(), self._migration.mutate_state(state), self._connection)
+        reviewer.begin(self._migration)
+        for operation in self._migration.operations:
+            yield operation, reviewer.verdicts(self._key[0], operation)
+            advance(reviewer.state, self._key[0], operation)
+
+    def _refuse_dependents(self, state: ProjectState) -> None:
+        """The finishing migration goes last. In between, it would make the history of a database that has the later ones inconsistent."""
+        unfinished = unfinished_footprints(self._migration, state, self._connection)
+        state = self._migration.mutate_state(state)
+        for later in (one for one in self._inference.ordered if (one.app_label, one.name) in self._later):
+            for operation in later.operations:
+                touched = footprint(later.app_label, operation, state)
+                if any(touched.conflicts(one) or (touched.words and one.words) for one in unfinished):  # code may depend on any code
+                    raise Refused(f'"{operation.describe()}" in {later} would run before its post-deploy steps. {self._reordering()}')
+                advance(state, later.app_label, operation)
+
+    def _reordering(self) -> str:
+        """makemigrations can write only schema operations again, so a migration with any other must not be deleted."""
+        if all(is_generatable(self._inference.graph.nodes[key]) for key in (self._key, *self._later)):
+            return "If none is deployed, delete this migration and those that depend on it, and rerun makemigrations"
+        return (
+            "If none is deployed, move the migrations that depend on this one out of the project, and rerun this command. Then put them "
+            "back, and make them depend on the post-deploy migration that it wrote. Those that are pre-deploy need a later release"
+        )
+
+    def _write_finishing(self) -> str:
+        """Returns its path."""
+        app, name = self._key
+        leaves = self._inference.graph.leaf_nodes(app)
+        number = max(MigrationAutodetector.parse_number(leaf) or 0 for _, leaf in leaves) + 1
+        finishing = migrations.Migration(f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
+        finishing.dependencies = leaves
+        writer = MigrationWriter(finishing)
+        with open(writer.path, "x", encoding="utf-8", newline="\n") as file:
+            file.write(writer.as_string())
+        save(writer.path, finishing, None, {"stage": POST_DEPLOY, "finishes": name})
+        return str(writer.path)
+
+
+def abandon(migration: Any, connection: Any) -> str:
+    """Undoes the steps of a migration that has failed halfway."""
+    if (migration.app_label, migration.name) in MigrationLoader(connection).applied_migrations:
+        raise StepsError(f"{migration} is applied; to revert it, run migrate with the name of the migration before it")
+    runner = Runner(migration, connection) if getattr(migration, "steps", "") else None
+    if runner is None or runner.reached is None:
+        return f"no step of {migration} has run in this database"
+    try:
+        with transaction.atomic(using=connection.alias), connection.cursor() as cursor:
+            settings = [ABANDON_LOCK_TIMEOUT, f"abandoning {migration}"]
+            cursor.execute("SELECT set_config('lock_timeout', %s, true), set_config('syzygy.reason', %s, true)", settings)
+            runner.undo(0)
+    except DatabaseError as error:
+        raise SyzygyError(f"nothing was undone: {words_of(error)}\nhint: Remove the cause, then rerun this command.") from None
+    return f"undid the steps of {migration}"

@@ -1,0 +1,36 @@
+"""The class and the function of 0.6.0 that the package no longer uses."""
+
+import threading
+from typing import AbstractSet, Callable, List, Optional, Sequence
+
+from ..analysis.sql.table_locks import TableLock, upgrades
+
+
+def upgraded_tables(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[str]:
+    """The tables that are locked against writes, and are now to be locked against reads too."""
+    return sorted({lock.name for lock in upgrades(held, wanted)})
+
+
+class Heartbeat:
+    """Calls `beat` every `interval` seconds between `with` and its end, but never while another thread holds :attr:`quiet`."""
+
+    def __init__(self, beat: Optional[Callable[[], None]], interval: float) -> None:
+        self._beat, self._interval = beat, interval
+        self._stopped = threading.Event()
+        self.quiet = threading.RLock()
+
+    def __enter__(self) -> "Heartbeat":
+        if self._beat is not None:
+            threading.Thread(target=self._run, args=(self._beat,), name="syzygy heartbeat", daemon=True).start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+        with self.quiet:  # waits for a beat in progress
+            pass
+
+    def _run(self, beat: Callable[[], None]) -> None:
+        while not self._stopped.wait(self._interval):
+            with self.quiet:
+                if not self._stopped.is_set():
+                    beat()

@@ -1,0 +1,1 @@
+"""What this package does on a connection: the fence, lock waits, row loops and copies."""

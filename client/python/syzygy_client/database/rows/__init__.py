@@ -1,0 +1,1 @@
+"""What runs :class:`~syzygy_client.operations.ForEachRow`: the loop over locked batches, and its cursor."""
