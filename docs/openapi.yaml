@@ -2942,6 +2942,13 @@ components:
           description: "only in responses"
           allOf:
             - $ref: "#/components/schemas/ActivityStatus"
+        waitingTenant:
+          type: string
+          description: "The tenant in which a run without a round waits for a lock. A round has that in its progress. Absent: none waits"
+        blocker:
+          description: "of that wait. Its pid is 0 unless the session is in the target's own database. Absent: not visible"
+          allOf:
+            - $ref: "#/components/schemas/Lock"
     Tenants.Work:
       type: string
       description: "What the run does, which determines the advice. WORK_UNSPECIFIED: also stands for any value that the daemon does not know."

@@ -220,7 +220,7 @@ inline constexpr std::string_view kDeploymentEntry = "deployment";
 // Older ones are not read, so `migrate` may ask about a rollback to their release.
 inline constexpr std::size_t kDeploymentsReadMax = 512;
 
-// The AuditEntry::what that marks the lead of tenants, until it is rebound or copied. It is stored, so never change it.
+// The AuditEntry::what that marks the lead of tenants, until it is rebound. It is stored, so never change it.
 inline constexpr std::string_view kLeadEntry = "lead";
 
 // A manual action, such as break-glass, accept or adopt.

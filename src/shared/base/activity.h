@@ -72,6 +72,12 @@ inline void limit_evidence(Hold& hold) {
   hold.evidence.resize(kEvidenceMax);
 }
 
+struct TenantWait {
+  std::string tenant = {};
+  std::string holder = {};  // describes the session that holds the lock; empty if that is not visible
+  std::uint32_t pid = 0;    // of that session; 0 unless it is in the target's own database
+};
+
 struct Tenants {
   enum class Work : std::uint8_t { kOther, kPreDeploy, kPostDeploy, kRevert };
   std::uint32_t total = 0;
@@ -82,6 +88,7 @@ struct Tenants {
   Work work = Work::kOther;
   bool django = false;
   bool ended = false;
+  std::optional<TenantWait> wait = {};
 };
 
 struct TenantBackfills {
