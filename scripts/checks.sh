@@ -20,6 +20,7 @@ tools         | -          | the tests beside goose, golang-migrate, tern and th
 charts        | -          | the Helm charts, rendered and run as local processes
 dashboard     | -          | the dashboard in Chromium
 corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
+answers       | -          | the exit codes, plans, findings and steps files of the last release against the new ones (SYZYGY_ANSWERS, SYZYGY_RELEASED)
 no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
 upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store, and their steps files
 long          | -          | long random tests, planted bugs and every kill point
@@ -91,8 +92,8 @@ check_charts() { run_labelled needs-helm; }
 
 check_dashboard() { run_labelled browser; }
 
-# run_corpus OPTION...: SYZYGY_CORPUS holds further arguments of tests/corpus, such as the names of projects.
-run_corpus() {
+# Builds syzygy, unless SYZYGY names a program.
+prepare_corpus() {
   local preset
   preset=$(size release dev)
   install_packages run test demo
@@ -102,6 +103,11 @@ run_corpus() {
     export SYZYGY=$PWD/build/$preset/client/cli/syzygy
   fi
   scratch_in_memory
+}
+
+# run_corpus OPTION...: SYZYGY_CORPUS holds further arguments of tests/corpus, such as the names of projects.
+run_corpus() {
+  prepare_corpus
   # shellcheck disable=SC2086
   in_venv -m tests.corpus --jobs "$jobs" "$@" ${SYZYGY_CORPUS:-}
 }
@@ -142,6 +148,20 @@ build_released_client() {
   commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/migrate/test_production.py)
   build_released "$commit"
   export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
+}
+
+# With SYZYGY and SYZYGY_RELEASED, it compiles nothing. SYZYGY_ANSWERS holds further arguments of tests/answers.
+check_answers() {
+  local commit
+  prepare_corpus
+  if [ -z "${SYZYGY_RELEASED:-}" ]; then
+    commit=$(sed -n 's/^released = "\(.*\)"/\1/p' tests/answers/explained.toml)
+    install_packages build unit
+    build_released "$commit"
+    export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
+  fi
+  # shellcheck disable=SC2086
+  in_venv -m tests.answers --jobs "$jobs" ${SYZYGY_ANSWERS:-${sample:+golden}}
 }
 
 # A sample builds only the last release, and uses one store.

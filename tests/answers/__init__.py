@@ -1,0 +1,1 @@
+"""Compares what a released program and the new one answer about the same migration files."""
