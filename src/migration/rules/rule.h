@@ -174,6 +174,12 @@ struct Subject {
   [[nodiscard]] bool any_nearby(const std::function<bool(const Action&, const Statement&)>& matches) const;
 };
 
+// A second statement whose line a finding's message names.
+struct Citation {
+  Place place;
+  std::function<std::string(const std::string& line)> message;  // the message with other words for "line 2"
+};
+
 // A check's findings, in order.
 class Report {
  public:
@@ -192,6 +198,7 @@ class Report {
     std::function<std::string(std::optional<Stage>)> safe_in_stage = {};
     bool fails_on_any_row = false;   // an ignore comment would only move the failure to production
     bool deferred_by_split = false;  // so in a migration whose stage is unknown, it runs after the deployment
+    std::optional<Citation> citation = {};
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

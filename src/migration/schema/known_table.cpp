@@ -1,5 +1,6 @@
 #include "migration/schema/known_table.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace syzygy::migration {
@@ -35,6 +36,9 @@ ConstraintKind constraint_kind_of(char type) {
 const KnownColumn* KnownTable::column(std::string_view wanted) const { return look_up(columns, wanted); }
 
 void KnownTable::add(KnownColumn added) {
+  // A column that is renamed, or copied from another table, has its order already.
+  if (added.order == 0) added.order = last_column_order + 1;
+  last_column_order = std::max(last_column_order, added.order);
   std::string key = added.name;
   columns.insert_or_assign(std::move(key), std::move(added));
 }

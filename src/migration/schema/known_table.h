@@ -32,6 +32,7 @@ struct KnownColumn {
   // It is split's converted copy of a column with a default, which the swap moves to it with dynamic SQL. Released
   // clients infer stages without that, so only Schema::is_omittable() follows it.
   bool took_default = false;
+  std::size_t order = 0;  // ascends with its position in the table; KnownTable::add() sets it
 };
 
 struct KnownConstraint {
@@ -137,6 +138,7 @@ struct KnownTable {
   void count_index(const KnownIndex& index, int by);
 
   // Maintained by the functions above and by Schema.
+  std::size_t last_column_order = 0;
   std::map<std::string, std::set<std::string>, std::less<>> on_column = {};  // -> the constraints that name it
   std::map<std::string, std::string, std::less<>> listed_as = {};  // a definition's name -> another in `constraints`
   struct Indexes {

@@ -12,6 +12,7 @@
 #include "migration/source/steps_file.h"
 #include "migration/sql/text/keywords.h"
 #include "migration/sql/uses/references.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
 namespace {

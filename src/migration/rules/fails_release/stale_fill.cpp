@@ -6,6 +6,7 @@
 #include "migration/rules/rules.h"
 #include "migration/sql/text/keywords.h"
 #include "migration/sql/uses/references.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
 namespace {

@@ -563,6 +563,7 @@ class File {
     finding.holds_after = std::move(entry.holds_after);
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
+    finding.citation = std::move(entry.citation);
     if (!rule.ruling.question.empty()) {
       const ObjectName& object = action.on.name.empty() ? action.object : action.on;
       finding.question = question_about(rule.ruling, object.name.empty() ? "these objects" : describe(object),

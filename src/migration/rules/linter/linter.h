@@ -76,6 +76,7 @@ struct Finding {
   std::optional<AuthorsStatement> origin;                    // of a finding in a step, if it is known; see steps_lint.h
   std::string question;                                      // the rule's, with this statement's names
   std::string merged_rules;  // all that it stands for in its file; see tool_steps/locks.h
+  std::optional<Citation> citation;
 };
 
 struct LintReport {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <map>
 
+#include "migration/sql/uses/write_targets.h"
+
 namespace syzygy::migration {
 namespace {
 

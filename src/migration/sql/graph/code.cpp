@@ -5,6 +5,7 @@
 
 #include "migration/sql/builtins.h"
 #include "migration/sql/text/tokens.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration::graph {
 namespace {

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/text/tokens.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
 namespace {

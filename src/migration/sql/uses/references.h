@@ -28,9 +28,6 @@ struct SqlReferences {
 };
 SqlReferences references_of(Dialect dialect, std::string_view sql);
 
-// The columns that `sql` sets by UPDATE of a table with that name, or by assignment to NEW in a trigger function.
-std::set<std::string> columns_set_by(Dialect dialect, std::string_view sql, std::string_view table);
-
 // Whether the two consist of the same tokens, so that they differ only in comments and white space.
 bool same_tokens(Dialect dialect, std::string_view one, std::string_view other);
 
