@@ -86,6 +86,14 @@ class DeleteTest(StagedTest):
             self.shop.query("SELECT pg_get_constraintdef(oid) ~ 'base_ptr_id' FROM pg_constraint WHERE confdeltype = 'c'"), [(True,)]
         )
 
+    def test_an_app_with_relations_gets_its_first_migration(self) -> None:
+        self.shop.apps += " depot"
+        self.shop.write("depot/__init__.py", "")
+        self.shop.write("depot/models.py", "from django.db.models import *\nclass Shelf(Model): above = ForeignKey('self', SET(1))\n")
+        self.assertNotIn("warning", self.manage("makemigrations", "depot", "--dry-run"))
+        self.develop("Line(Model): shelf = ForeignKey('depot.Shelf', CASCADE)")
+        self.assertIn("depot/migrations/0001_initial.py", self.manage("makemigrations", "depot"))
+
     def test_other_databases_get_a_warning(self) -> None:
         self.shop.database = str(Path(self.shop.scratch.path) / "shop.sqlite")
         self.assertRegex(self.develop("Line(Model): order = ForeignKey(Order, CASCADE)"), f"{WARNING}shop_line.order_id .* only PostgreSQL")

@@ -1,7 +1,7 @@
 """The part of ``makemigrations`` that writes pre-deploy and post-deploy migrations. It is active only with SYZYGY_STAGES."""
 
 from functools import lru_cache
-from typing import Any, Dict, Iterator, List, Sequence, Tuple
+from typing import Any, Dict, Iterator, List, Sequence, Set, Tuple
 
 from django.core.management.base import BaseCommand, CommandError
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -9,6 +9,7 @@ from django.db.migrations import AlterField
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from django.db.migrations.state import ProjectState
+from django.db.migrations.utils import resolve_relation
 from django.db.migrations.writer import MigrationWriter
 from django.db.models import NOT_PROVIDED
 
@@ -59,7 +60,11 @@ class SplitsMigrations(BaseCommand):
         for migration in inference.ordered:
             if (migration.app_label, migration.name) not in updated.values():
                 migration.mutate_state(before, preserve=False)
-        self._warn_about_deletes(before.clone(), state_after(before, changes), inference.connection)
+        old = before.clone()
+        # An app that gets its first migration no longer lends its real models to the state, except to the relations that already need them.
+        old.real_apps = before.real_apps - (changes.keys() - _related_apps(before))
+        before.real_apps = before.real_apps - changes.keys()
+        self._warn_about_deletes(old, state_after(before, changes), inference.connection)
         self.interview = Interview(inference.connection, self.log_output if self.interactive and not self.dry_run else None, updated)
         if self.update:
             _refuse_mixed_update(changes, inference, updated, before.clone())
@@ -183,6 +188,11 @@ class SplitsMigrations(BaseCommand):
             inference = self.interview.inference_with([one.migration for one in staged])
             hint = order_advice(inference, (new.migration.app_label, new.migration.name), key).text
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {hint}")
+
+
+def _related_apps(state: ProjectState) -> Set[str]:
+    relations = ((key, field) for key, model in state.models.items() for field in model.fields.values() if field.is_relation)
+    return {resolve_relation(field.remote_field.model, *key)[0] for key, field in relations}
 
 
 def _newly_required(migration: Any, before: ProjectState) -> Iterator[str]:
