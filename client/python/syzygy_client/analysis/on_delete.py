@@ -9,6 +9,8 @@ from typing import Any, Dict, Iterable, Iterator, List, NamedTuple, Set
 from django.db import models
 from django.db.migrations.state import ProjectState
 
+from .stage.fields import db_default
+
 CASCADE, SET_NULL = "CASCADE", "SET NULL"
 PROTECTING = (models.PROTECT, models.RESTRICT)
 _WITHOUT_ACTION = (*PROTECTING, models.DO_NOTHING)  # the foreign key alone does what they say
@@ -26,6 +28,16 @@ class Recipe(NamedTuple):
 
     action: str = ""  # follows ON DELETE
     obstacle: str = ""  # why no action does what on_delete says
+
+
+def is_protecting(field: Any) -> bool:
+    """Whether the field has PROTECT or RESTRICT, and a constraint that enforces it."""
+    return bool(getattr(field, "db_constraint", False)) and field.remote_field.on_delete in PROTECTING
+
+
+def cascades_in_database(field: Any) -> bool:
+    """Whether the field has DB_CASCADE, which Django 6.1 added."""
+    return bool(getattr(field, "db_constraint", False)) and getattr(field.remote_field.on_delete, "operation", None) == CASCADE
 
 
 def relations(registry: Any) -> Dict[Relation, Any]:
@@ -75,7 +87,7 @@ class Deletes:
 
     def actions(self) -> Dict[Relation, str]:
         # A removed relation has lost its constraint, so a cascade that stops halfway would fail a delete that succeeds without it.
-        completed = [one for one in self.removed if not any(recipe.obstacle for recipe in self._reached([one]).values())]
+        completed = [one for one in self.removed if not any(self._stops(*reached) for reached in self._reached([one]).items())]
         starts = [*self._added, *completed, *(self._kept - self.removed)]
         return {one: recipe.action for one, recipe in self._reached(starts).items() if recipe.action}
 
@@ -86,6 +98,11 @@ class Deletes:
             why = recipe.obstacle or (recipe.action and unsupported)
             if why and one not in self.removed and (one in self._added or not unsupported):
                 yield blocked(one, why)
+
+    def _stops(self, one: Relation, recipe: Recipe) -> bool:
+        """Whether this relation fails a delete that cascades to its target."""
+        acts_itself = hasattr(self.fields[one].remote_field.on_delete, "operation")
+        return self._is_enforced(one) and not (recipe.action or acts_itself)
 
     def _reached(self, starts: Iterable[Relation]) -> Dict[Relation, Recipe]:
         """No release sees the rows that the database deletes, so the relations that refer to them need an action too."""
@@ -107,6 +124,8 @@ class Deletes:
             return Recipe()
         if one in self.removed and one.column in self._new_columns.get(one.table, ()):
             return Recipe(obstacle="new code keeps that column")
+        if one in self.removed and one.table in self._new_columns and db_default(field) is not models.NOT_PROVIDED:
+            return Recipe(obstacle="new code can delete the row that its default refers to")
         if on_delete is models.SET_NULL or (on_delete is models.SET_DEFAULT and field.default is None):
             return Recipe(SET_NULL)
         if one in self.removed and one.table in self._new_columns:

@@ -1,7 +1,8 @@
 """Puts the questions of :mod:`..judging.losses` to the user of ``makemigrations``. The answers become comments in the new migrations."""
 
-from typing import Any, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
 
+from django.db.migrations import AlterField
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.questioner import InteractiveMigrationQuestioner
 
@@ -9,6 +10,7 @@ from ..analysis.stage.config import Key
 from ..judging.advice import INSTEAD
 from ..judging.checks import applied_in
 from ..judging.inference import Inference
+from ..judging.lingering_keys import COLLIDING_DEFAULT, LINGERING_RULES
 from ..judging.losses import ANSWERS, LATE_KEY, MISSED, SHARED_DEFAULT, Loss, losses
 
 _LATER = "Write the migration, and decide later; syzygylint then asks again"
@@ -17,6 +19,7 @@ _KEY_CHOICES = [
     "If new code works without the key, add the key after the deployment",
     "If old code writes no duplicates, add the key before the deployment, so that new code can rely on the key",
 ]
+_ABOUT_KEYS = (LATE_KEY, *LINGERING_RULES)
 
 
 class Interview:
@@ -25,7 +28,8 @@ class Interview:
     def __init__(self, connection: Any, prompts: Any, replaced: Mapping[str, Key]) -> None:
         self._connection, self._prompts, self._replaced = connection, prompts, replaced
         self._comments: List[Tuple[Any, str]] = []  # each with the operation that it is about
-        self._late_keys: List[Any] = []
+        self._late_keys: List[Tuple[Any, str]] = []  # each operation with the rule that the author has accepted
+        self._dropped_keys: Set[Tuple[str, str, str]] = set()  # app, model and field; the unique key goes before the deployment
 
     def questions(self, new: List[Any]) -> List[Tuple[Loss, Any]]:
         """Each with its operation, or None if that is in an existing migration.
@@ -44,28 +48,27 @@ class Interview:
         return [(one, by_key[one.key].operations[one.operation] if one.key in by_key else None) for one in found.values()]
 
     def early_keys(self, questions: List[Tuple[Loss, Any]]) -> List[Any]:
-        """Asks about unique keys. Returns the operations that are to be pre-deploy."""
+        """Asks about keys that come or go after the deployment. Returns the operations whose keys are to change before it."""
         early = []
         for loss, operation in questions:
-            choice = (
-                self._choose(f"This change {loss.why}.\nShould the key reject duplicates already while old code runs?", _KEY_CHOICES)
-                if operation and loss.rule == LATE_KEY
-                else 1
-            )
+            choice = self._choose(*_about_key(loss)) if operation and loss.rule in _ABOUT_KEYS else 1
             if choice == 2:
-                self._late_keys.append(operation)
-                self._comments.append((operation, loss.comment(ANSWERS[LATE_KEY][1])))
+                self._late_keys.append((operation, loss.rule))
+                self._comments.append((operation, loss.comment(ANSWERS[loss.rule][1])))
             elif choice == 3:
                 early.append(operation)
-                self._comments.append((operation, "syzygy:ignore-file new-unique because old code writes no duplicates"))
+                if loss.rule == LATE_KEY:
+                    self._comments.append((operation, "syzygy:ignore-file new-unique because old code writes no duplicates"))
+                elif loss.rule == COLLIDING_DEFAULT:
+                    self._dropped_keys.add((loss.key[0], operation.model_name_lower, operation.name))
         return early
 
     def left_open(self, questions: List[Tuple[Loss, Any]]) -> List[Loss]:
         """Asks about the rest. For one that stays open, the file records its release, so that the linter need not be told."""
         left = []
         for loss, operation in questions:
-            if loss.rule in (LATE_KEY, SHARED_DEFAULT) or operation is None:
-                left += [] if loss.rule == LATE_KEY and operation in self._late_keys else [loss]
+            if loss.rule in (*_ABOUT_KEYS, SHARED_DEFAULT) or operation is None:
+                left += [] if (operation, loss.rule) in self._late_keys else [loss]
             elif reason := self._reason_for(loss):
                 self._comments.append((operation, loss.comment(reason)))
             else:
@@ -74,7 +77,11 @@ class Interview:
         return left
 
     def comments_for(self, migration: Any) -> List[str]:
-        return list(dict.fromkeys(text for operation, text in self._comments if operation in migration.operations))
+        comments = [text for operation, text in self._comments if operation in migration.operations]
+        altered = {(migration.app_label, one.model_name_lower, one.name) for one in migration.operations if isinstance(one, AlterField)}
+        if altered & self._dropped_keys:
+            comments.append("syzygy:ignore-file drop-unique because old code does not need the key")
+        return list(dict.fromkeys(comments))
 
     def _reason_for(self, loss: Loss) -> Optional[str]:
         choices = [
@@ -115,3 +122,15 @@ class Interview:
                 if parent in loader.graph.nodes:  # not a swappable dependency or "__first__", which concern other apps
                     loader.graph.add_dependency(migration, key, parent)
         return Inference(loader, self._connection)
+
+
+def _about_key(loss: Loss) -> Tuple[str, List[str]]:
+    """The question and its choices: decide later, change the key after the deployment, or change it before."""
+    if loss.rule == LATE_KEY:
+        return f"This change {loss.why}.\nShould the key reject duplicates already while old code runs?", _KEY_CHOICES
+    if loss.rule == COLLIDING_DEFAULT:
+        early = "If old code needs the key for no upsert and no check of duplicates, drop the key before the deployment"
+    else:
+        early = "If old code can read a key whose row is gone, drop the key before the deployment"
+    choices = [_LATER, f"If {ANSWERS[loss.rule][1]}, keep the key until after the deployment", early]
+    return f"This change {loss.why}.\nMay the old key stay in force while new code runs?", choices

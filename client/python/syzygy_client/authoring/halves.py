@@ -6,12 +6,21 @@ from typing import Any, Callable, List, NamedTuple, Sequence
 
 import django
 from django.db import migrations
-from django.db.models import NOT_PROVIDED, DateTimeField
+from django.db.models import DO_NOTHING, NOT_PROVIDED, DateTimeField
 from django.db.models.functions import Now
 from django.utils import timezone
 
+from ..analysis.on_delete import cascades_in_database, is_protecting
 from ..analysis.stage.constraints import UniqueKey, allowing_both, is_tighter, together
-from ..analysis.stage.fields import alterations, db_default, has_shareable_default, implicit_default, is_required, is_text
+from ..analysis.stage.fields import (
+    alterations,
+    collides_if_omitted,
+    db_default,
+    has_shareable_default,
+    implicit_default,
+    is_required,
+    is_text,
+)
 from ..analysis.stage.operations import has_table, model_of
 from ..analysis.stage.verdict import Kind, Verdict, ambiguous, combine, post, pre
 from ..database.column_defaults import per_row_sql, unique_default_sql
@@ -57,8 +66,8 @@ def can_bridge(app: str, operation: Any, state: Any) -> bool:
 class Halves:
     """For the operations of one run of ``makemigrations``, in order. The caller advances the reviewer.
 
-    With `online`, the pieces may be ones that work only with online steps. `early_keys` are the operations whose unique keys the
-    author wants before the deployment.
+    With `online`, the pieces may be ones that work only with online steps. `early_keys` are the operations whose keys the author
+    wants to add or drop before the deployment.
     """
 
     def __init__(
@@ -140,10 +149,10 @@ class Halves:
         table, name = whole.operation.model_name, whole.operation.name
         field, label = model.fields[name], f"{table}.{name}"
         if not is_required(field) or self._reviewer.final_of(model) is None:
-            return [*self._without_constraint(model, name), whole]
+            return [*self._without_keys(model, name, whole), whole]
         if field.primary_key:
             return [Piece(whole.operation, ambiguous(f"removes the primary key {label}", "drop-not-null-column"))]
-        unenforced = self._without_constraint(model, name)
+        unenforced = self._without_keys(model, name, whole)
         if unenforced:
             field = unenforced[0].operation.field
         default, allows = self._temporary_default(field, label), pre(f"lets new code omit {label}", "drop-not-null-column")
@@ -174,15 +183,21 @@ class Halves:
         return "" if answer is NOT_PROVIDED and is_empty_by_default else answer
 
     def _delete_model(self, model: Any, whole: Piece) -> List[Piece]:
-        return [*(piece for name in model.fields for piece in self._without_constraint(model, name)), whole]
+        return [*(piece for name in model.fields for piece in self._without_keys(model, name, whole)), whole]
 
-    def _without_constraint(self, model: Any, name: str) -> List[Piece]:
-        if not self._reviewer.blocks_deletes(model, model.fields[name]):
+    def _without_keys(self, model: Any, name: str, removal: Piece) -> List[Piece]:
+        """Drops the keys of a removed field that new code would notice. Those that old code relies on go only at the author's request."""
+        old, label, is_requested = model.fields[name], f"{model.name_lower}.{name}", removal.operation in self._early_keys
+        if self._reviewer.blocks_deletes(model, old) or (is_requested and (is_protecting(old) or cascades_in_database(old))):
+            field, why = old.clone(), f"drops the foreign key constraint of {label}"
+            (field.remote_field if field.many_to_many else field).db_constraint = False
+            if cascades_in_database(old):
+                field.remote_field.on_delete = DO_NOTHING
+        elif is_requested and collides_if_omitted(old) and not old.one_to_one:
+            field, why = _changed(old, _unique=False), f"drops the unique constraint of {label}"
+        else:
             return []
-        field = model.fields[name].clone()
-        (field.remote_field if field.many_to_many else field).db_constraint = False
-        drops = pre(f"drops the foreign key constraint of {model.name_lower}.{name}", "loosen-constraint")
-        return [Piece(migrations.AlterField(model.name_lower, name, field), drops)]
+        return [Piece(migrations.AlterField(model.name_lower, name, field), pre(why, "loosen-constraint"))]
 
     def _add_constraint(self, model: Any, whole: Piece) -> List[Piece]:
         """If neither the old nor the new CHECK is known to be the looser one, a row must pass one of them between the stages."""

@@ -22,6 +22,8 @@ _FOREIGN_KEY = (
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (ForEachRow, atomic = False), switch reads to the new field, then remove the old one."
+_EARLIER = "and run makemigrations. Then make the removal again; both ship in one release."
+_UNENFORCE = f"To drop the key before the deployment, delete this migration, restore the field with db_constraint=False, {_EARLIER}"
 BATCHES = "In a migration with atomic = False, use ForEachRow from syzygy_client.operations, or RunPython with a loop that calls update() for a few thousand rows at a time. Keep the stage; each batch commits separately."
 LOCK_OTHER_ROWS = "ForEachRow locks only the row that it passes. Read any other row with select_for_update(), or let the database compute its new values, with update() and F()."
 _LOCK_ROWS = """\
@@ -45,7 +47,17 @@ INSTEAD: Dict[str, str] = {
     "drop-table": _AFTER,
     "drop-unique": _AFTER,
     "dropped-data": "If the data may be needed again, set SYZYGY_KEEP_DROPPED on PostgreSQL, which keeps a copy, or take a backup first.",
-    "dropped-table-blocks-deletes": "Before the deployment, AlterField its foreign keys to db_constraint=False.",
+    "dropped-table-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
+    "dropped-column-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
+    "late-cascade": (
+        "To drop the key before the deployment, delete this migration, restore the field with on_delete=DO_NOTHING and db_constraint=False, "
+        f'{_EARLIER} Set stage = "pre_deploy" in the first migration. Old code\'s deletes then leave those rows behind.'
+    ),
+    "dropped-column-default": (
+        f"To drop the key before the deployment, delete this migration, restore the field without its unique key, {_EARLIER} "
+        'Set stage = "pre_deploy" in the migration that drops the key. Old code\'s upserts on that key then fail.'
+    ),
+    "late-key-action": 'If old code satisfies the key, set stage = "pre_deploy". Otherwise ship the key one release before the code that relies on it.',
     "late-addition": "Move the operation to a pre-deploy migration.",
     "replaced-column": "To keep the values, use RenameField or AlterField instead of RemoveField and AddField.",
     "generated-column": "Add an ordinary field with null=True, set it in the code, and backfill old rows in batches (ForEachRow, atomic = False).",
@@ -149,6 +161,10 @@ LOSSES: Dict[str, Rule] = {
     "missed-writes": Rule("loses data", "error", "Old code keeps writing until the deployment is over, and nothing passes those writes on. Neither a stage nor a second run answers this.", ""),
     "shared-default": Rule("cannot work", "error", "Django computes a default once, and stores that value in all rows.", ""),
     "late-unique": Rule("breaks new code", "error", "bulk_create() with update_conflicts or ignore_conflicts needs the key.", ""),
+    "dropped-column-blocks-deletes": Rule("breaks new code", "error", "A foreign key stays in force until its column is dropped.", ""),
+    "dropped-table-blocks-deletes": Rule("breaks new code", "error", "A foreign key stays in force until its table is dropped.", ""),
+    "late-cascade": Rule("loses data", "error", "The database applies DB_CASCADE until the column is dropped.", ""),
+    "dropped-column-default": Rule("breaks new code", "error", "A unique key stays in force until its column is dropped.", ""),
 }  # fmt: skip
 
 MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter calls them

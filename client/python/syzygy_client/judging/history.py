@@ -113,6 +113,15 @@ class Fill(NamedTuple):
     is_unique: bool
 
 
+class Removal(NamedTuple):
+    """A field with a unique or foreign key, whose column is dropped alone or with its table."""
+
+    at: Place
+    column: Stored
+    label: str  # for example "field order.note"
+    field: Any
+
+
 class History:
     def __init__(self, inference: Inference) -> None:
         self.additions: List[Change] = []
@@ -121,6 +130,7 @@ class History:
         self.relabels: List[Relabel] = []
         self.unique_keys: List[NewKey] = []
         self.fills: List[Fill] = []
+        self.removals: List[Removal] = []
         self.foreign_keys: Set[Stored] = set()
         self._tables: Dict[str, Stored] = {}
         self._departures: List[Change] = []  # of what is in the database, and in no model
@@ -186,7 +196,9 @@ class History:
     def _change_model(self, label: Label, operation: Any, in_database: bool) -> None:
         old = self._state.models.get(label)
         table = self._table(table_name(old)) if old and in_database and has_table(old.options) else None
-        if table and isinstance(operation, migrations.DeleteModel):
+        if old and table and isinstance(operation, migrations.DeleteModel):
+            for name in old.fields:
+                self._note_removal(old, name)
             self._drop(table)
         elif old and isinstance(operation, migrations.DeleteModel) and not old.options.get("proxy"):
             self._leave(self._tables.get(table_name(old)))
@@ -217,6 +229,7 @@ class History:
         old = self._column_of(model, operation.name) if in_database else None
         was_optional = getattr(model.fields.get(operation.name), "null", False)
         if old and isinstance(operation, migrations.RemoveField):
+            self._note_removal(model, operation.name)
             self._drop(old)
         elif isinstance(operation, migrations.RemoveField) and operation.name in model.fields:
             self._leave(self._table(table_name(model)).columns.get(column_name(operation.name, model.fields[operation.name])))
@@ -230,8 +243,13 @@ class History:
         if new and in_database and operation.field is not None and not new.is_many:
             is_addition, field = isinstance(operation, migrations.AddField), operation.field
             if is_addition or (was_optional and not field.null and (field.has_default() or db_default(field) is not NOT_PROVIDED)):
-                is_unique = UniqueKey(frozenset([name])) in unique_keys(model)
+                is_unique = any(key.is_only_on(name) for key in unique_keys(model))
                 self.fills.append(Fill(self._at, new, self._change(new).label, field, is_addition, is_unique))
+
+    def _note_removal(self, model: Any, name: str) -> None:
+        field, column = model.fields[name], self._column_of(model, name)
+        if column and (field.is_relation or field.unique):
+            self.removals.append(Removal(self._at, column, self._change(column).label, field))
 
     def _column_of(self, model: Any, name: str) -> Optional[Stored]:
         """None if the model has no such field, or the field stores nothing itself."""
@@ -293,7 +311,9 @@ class History:
             keys = []
         known = self._known_keys.setdefault((model.app_label, model.name_lower), [])
         known += unique_keys(model)
-        if new := [f"({', '.join(sorted(key.fields))})" for key in keys if key not in known]:
+        if new := [
+            f"({', '.join(sorted(key.fields))})" for key in keys if key not in known and key._replace(is_deferrable=False) not in known
+        ]:
             self.unique_keys.append(
                 NewKey(self._at, self._table(table_name(model)), f"{model.name_lower} {' and '.join(new)}", tuple(keys))
             )

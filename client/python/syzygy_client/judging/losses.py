@@ -1,4 +1,4 @@
-"""The questions about a release that no stage answers: drops, missed writes, content types, and unique keys and their defaults.
+"""The questions about a release that no stage answers: drops, missed writes, content types, keys that come or go late, and defaults.
 
 They never change a stage, so they do not affect plan hashes. ``migrate`` refuses the few that are marked, and warns about the others.
 """
@@ -17,6 +17,7 @@ from .data_code import Reach
 from .drops import Doubt, Release, doubt_about, names
 from .history import Change, History, Place, Relabel, Run, history_of
 from .inference import Inference, Origin
+from .lingering_keys import COLLIDING_DEFAULT, COLUMN_BLOCKS_DELETES, LATE_CASCADE, TABLE_BLOCKS_DELETES, lingering_keys
 from .missed_advice import advice_for
 from .missed_writes import SQL_RULES, copies_only_what_is_removed, readings
 from .shared_defaults import shared_defaults
@@ -39,6 +40,10 @@ ANSWERS = {
     LATE_KEY: (LATE_KEY, "new code works without the key"),
     MISSED: (MISSED, "the missed writes are harmless or repaired"),
     SHARED_DEFAULT: (SHARED_DEFAULT, "at most one row can get the default"),
+    COLUMN_BLOCKS_DELETES: (COLUMN_BLOCKS_DELETES, "new code deletes no row that the removed field refers to"),
+    TABLE_BLOCKS_DELETES: (TABLE_BLOCKS_DELETES, "new code deletes no row that the removed model refers to"),
+    LATE_CASCADE: (LATE_CASCADE, "new code deletes no row that the removed field refers to"),
+    COLLIDING_DEFAULT: (COLLIDING_DEFAULT, "the old key accepts every row that new code inserts"),
 }
 _ABOUT_COPIES = {STALE_COPY, LATE_COPY, "fill-loses-writes", "one-way-copy", "overwritten-writes"}
 _ABOUT_DROPS = {*_ABOUT_COPIES, UNEXPLAINED, "dropped-data", "replaced-column"}
@@ -109,6 +114,7 @@ def of_release(
         *_of_drops(history, release, keys, begun),
         *_of_labels(inference, history, release, keys, early),
         *_of_keys(inference, history, release, keys),
+        *(Loss(at.key, at.operation, rule, why) for at, rule, why in lingering_keys(inference, history, release, keys)),
         *(_of_fills(inference, history, release, keys) if set(inference.graph.nodes) - pending else ()),  # else no old code exists
     ]
 

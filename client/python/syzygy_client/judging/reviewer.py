@@ -102,8 +102,14 @@ class Reviewer(Judge):
         if isinstance(operation, migrations.AlterUniqueTogether):
             before, after = together(model), set(operation.option_value or ())
             removed = [self.of_removed_key(model, UniqueKey(frozenset(names))) for names in sorted(before - after)]
-            return removed + [post(f"makes {_described(model, names)} unique", "new-unique") for names in sorted(after - before)]
+            return removed + [self._of_added_key(model, names) for names in sorted(after - before)]
         return []
+
+    def _of_added_key(self, model: Any, names: Iterable[str]) -> Verdict:
+        """Old code cannot violate a key with a column that it leaves NULL."""
+        why = f"makes {_described(model, names)} unique"
+        is_satisfied = any((model.app_label, model.name_lower, name) in self._null_fields for name in names)
+        return pre(why) if is_satisfied else post(why, "new-unique")
 
     def _of_field(self, model: Any, operation: Any) -> List[Verdict]:
         key, label = (model.app_label, model.name_lower, operation.name), f"{model.name_lower}.{operation.name}"

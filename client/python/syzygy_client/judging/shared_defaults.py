@@ -3,7 +3,6 @@
 from typing import AbstractSet, Iterator, NamedTuple
 
 from ..analysis.stage.config import Key, is_third_party
-from ..analysis.stage.constraints import UniqueKey
 from ..analysis.stage.verdict import Kind
 from ..database.column_defaults import fills_with_one_value, per_row_unique_sql
 from .drops import Release, names
@@ -44,9 +43,9 @@ def shared_defaults(inference: Inference, history: History, release: Release, ke
 
 def _meets_key(fill: Fill, history: History, release: Release) -> bool:
     """Whether the field is unique already, or the release makes it so before any code has changed the values."""
-    key = UniqueKey(frozenset([fill.column.field_name]))
     runs = [run.at.order for run in history.runs if names(run, fill.column)]
-    later = (one.at for one in history.unique_keys if one.table is fill.column.table and key in one.keys and release.has(one.at))
+    added = (one for one in history.unique_keys if one.table is fill.column.table and release.has(one.at))
+    later = (one.at for one in added if any(key.is_only_on(fill.column.field_name) for key in one.keys))
     return fill.is_unique or any(fill.at.order < at.order and not any(fill.at.order < run < at.order for run in runs) for at in later)
 
 

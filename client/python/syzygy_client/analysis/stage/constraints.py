@@ -13,17 +13,24 @@ class UniqueKey(NamedTuple):
     fields: FrozenSet[str]
     condition: Any = None
     nulls_distinct: bool = True
+    is_deferrable: bool = False  # it accepts duplicates for a moment, and serves no upsert
 
     def implies(self, other: "UniqueKey") -> bool:
         covers_rows = self.condition is None or self.condition == other.condition
-        return self.fields <= other.fields and covers_rows and self.nulls_distinct <= other.nulls_distinct
+        is_as_strict = self.nulls_distinct <= other.nulls_distinct and self.is_deferrable <= other.is_deferrable
+        return self.fields <= other.fields and covers_rows and is_as_strict
+
+    def is_only_on(self, name: str) -> bool:
+        """Whether no two rows can keep the same value in that field."""
+        return self.fields == {name} and self.condition is None
 
 
 def key_of(constraint: Any) -> Optional[UniqueKey]:
     """None for other kinds of constraints, and for one on expressions."""
     if not isinstance(constraint, UniqueConstraint) or not constraint.fields:
         return None
-    return UniqueKey(frozenset(constraint.fields), constraint.condition, getattr(constraint, "nulls_distinct", None) is not False)
+    nulls_distinct = getattr(constraint, "nulls_distinct", None) is not False
+    return UniqueKey(frozenset(constraint.fields), constraint.condition, nulls_distinct, constraint.deferrable is not None)
 
 
 def together(model: Any, option: str = "unique_together") -> Set[Tuple[str, ...]]:

@@ -15,6 +15,7 @@ INTEGER_BITS = {
     "BigIntegerField": 64, "PositiveBigIntegerField": 64, "BigAutoField": 64,
 }  # fmt: skip
 TEXT_TYPES = ("CharField", "SlugField", "FileField", "FilePathField", "TextField")
+_RANDOM_FUNCTIONS = ("RandomUUID", "UUID4", "UUID7")  # by class name, because older versions of Django lack some
 
 
 def db_default(field: Any) -> Any:
@@ -56,6 +57,13 @@ def has_shareable_default(field: Any) -> bool:
     """Whether the database can give the field's default to any number of rows."""
     default = implicit_default(field)
     return default is not NOT_PROVIDED and default is not None and not field.unique
+
+
+def collides_if_omitted(field: Any) -> bool:
+    """Whether the field is unique, and the database may give the same value to two rows that omit it."""
+    default = db_default(field)
+    may_repeat = default is not NOT_PROVIDED and type(default).__name__ not in _RANDOM_FUNCTIONS
+    return bool(field.unique and not field.primary_key and (may_repeat or getattr(field, "generated", False)))
 
 
 def null_note(label: str) -> str:

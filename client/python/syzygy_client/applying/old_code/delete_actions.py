@@ -137,9 +137,11 @@ class _KeepActions(Operation):
             self._warn(blocked(key.relation, "its table is partitioned, or belongs to another role"))
             return
         table, column, target = map(editor.quote_name, key.relation)
+        on_update = "CASCADE" if key.relation in self._removed else "NO ACTION"  # new code may change the value that it refers to
         editor.execute(
             f"ALTER TABLE {table} ADD CONSTRAINT {PREFIX}{names_digest(*key.relation, length=8)} FOREIGN KEY ({column}) REFERENCES {target} "
-            f"({editor.quote_name(key.target_column)}) ON DELETE {self._actions[key.relation]} DEFERRABLE INITIALLY DEFERRED NOT VALID",
+            f"({editor.quote_name(key.target_column)}) ON UPDATE {on_update} ON DELETE {self._actions[key.relation]} "
+            "DEFERRABLE INITIALLY DEFERRED NOT VALID",
             None,
         )
 

@@ -27,6 +27,7 @@ from ...judging.advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS,
 from ...judging.checks import applied_in
 from ...judging.findings import review_in
 from ...judging.inference import Inference, Origin, regenerating
+from ...judging.lingering_keys import LINGERING_RULES
 from ...judging.losses import LATE_KEY, MISSED, SHARED_DEFAULT, Loss, of_each_fill, of_release, of_unknown_releases
 from ...judging.marked_backfills import backfill_advice, is_batched, marked_operations
 from ...judging.order import misordered, order_advice
@@ -251,7 +252,7 @@ class Project:
         self, report: Report, wanted: Set[Key], files: Dict[Key, _File], written: Dict[Key, Written], stages: Dict[Key, str], directory: str
     ) -> None:
         keys = {one.name: key for key, one in files.items()}
-        ours = {*OWN, *LOSSES, "no-way-back"} - {"stage-ambiguous", "stale-copy", "copy-loses-writes", "late-unique"}
+        ours = {*OWN, *LOSSES, "no-way-back"} - {"stage-ambiguous", "stale-copy", "copy-loses-writes", "late-unique", *LINGERING_RULES}
         copies = copy_config.load({})
         restorable = ["overwritten-data=off"] if copies.keeps_changes and copies.seconds and self.connection.vendor == "postgresql" else []
         severities = [*NOT_OF_DJANGO, *restorable, *(f"{rule}={level}" for rule, level in self.levels.items() if rule not in ours)]
@@ -450,6 +451,11 @@ class Project:
 
     def _add_loss(self, report: Report, loss: Loss, answer: Optional[Ignore]) -> None:
         if loss.is_covered or (loss.rule in (MISSED, SHARED_DEFAULT) and self._is_first_deployment):
+            return
+        asked = [one for one in report.findings if (one.migration, one.rule) == (".".join(loss.key), loss.rule) and one.sql]
+        if asked and loss.rule in LINGERING_RULES:  # the program's findings stay, because a baseline may hold their wording
+            for one in asked:
+                one.severity, one.safe = self.levels.get(loss.rule, "error"), loss.hint()
             return
         is_new = self._is_release or self.source(loss.key).ships_with
         finding = self._add(
