@@ -22,7 +22,7 @@ LIMITS = {
         "backfill-race",
         ("hibernate", "django", "knex", "typeorm", "go"),
         rf"^row ({'|'.join(map(str, RACE_IDS))}) of orders has bonus = None, expected 0$",
-        "A whole row that is loaded before the backfill and saved after it [undoes that row's backfill](limits.md#changing-rows).",
+        "A whole row that is loaded before the backfill and saved after it [undoes that row's backfill](limits.md#the-ten-most-likely).",
     ),
     "upsert-on-view": Limit(
         "rename-table",
