@@ -17,10 +17,10 @@ check_format() {
   in_venv -m ruff format --check
 }
 
-# The types of the Python client are checked by its test, e2e_django_package.
 check_scripts() {
   install_packages format
   in_venv -m ruff check
+  (cd client/python && ../../build/venv/bin/python -m mypy --cache-dir ../../build/mypy-client)  # its pyproject.toml has the settings
   in_venv -m mypy --strict --cache-dir build/mypy packaging cmake
   in_venv -m mypy --strict --cache-dir build/mypy --ignore-missing-imports client/wasm/python/syzygy_cli  # without wasmtime
   # The files in scripts/ share variables, so they are read as the one script that runs.

@@ -1,4 +1,4 @@
-"""client/python can be installed as its README says, imports without Django, is whole in wheel and sdist, and is typed."""
+"""client/python can be installed as its README says, imports without Django, and is whole in wheel and sdist."""
 
 import os
 import shutil
@@ -8,7 +8,7 @@ import tarfile
 import tempfile
 import unittest
 import zipfile
-from typing import List, Set
+from typing import Set
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "client", "python")
 
@@ -89,10 +89,6 @@ class PackageTest(unittest.TestCase):
             f"for extra in '', 'cli': print([one.name for one in map(Requirement, requires('syzygy-client')) if one.marker.evaluate({macos})])"
         )
         self.assertEqual(self.run_python("-c", needs, path=site).split(), ["[]", "['syzygy-cli']"])
-
-    def test_it_is_typed(self) -> None:
-        types: List[str] = ["-m", "mypy", "--cache-dir", os.path.join(self.directory, "cache")]
-        self.run_python(*types, cwd=self.source)
 
 
 if __name__ == "__main__":
