@@ -1,7 +1,8 @@
 """A new database from a history of 300 files, beside one psql process that runs each file in a transaction.
 
-The files are of the kind that an ORM writes: tables with keys and indexes, and later columns, foreign keys and drops. The second figure is
-`migrate --local` with a schema file when nothing has changed. Each is the median of several runs on one server.
+The files are of the kind that an ORM writes: tables with keys and indexes, and later columns, foreign keys and drops. Every second file
+inserts a row. The second figure is `migrate --local` with a schema file when nothing has changed. Each is the median of several runs on one
+server.
 """
 
 from functools import partial
@@ -16,6 +17,11 @@ FILES = 300
 
 def migration(number: int) -> str:
     table = f"t{number - number % 3}"
+    insert = f"INSERT INTO {table} (id, name) VALUES ('{number}', 'row {number}');\n" if number % 2 else ""
+    return definition(number, table) + insert
+
+
+def definition(number: int, table: str) -> str:
     if number % 3 == 0:
         return (
             f"CREATE TABLE {table} (id text PRIMARY KEY, parent_id text, name text NOT NULL, note text, "

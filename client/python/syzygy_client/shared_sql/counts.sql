@@ -22,7 +22,7 @@ pg_catalog.pg_relation_size('pg_catalog.pg_class') > 400000
 
 --- row counters
 -- "tables" has [OID, qualified name of the counted table, inserted, updated, deleted]; the counters of any other table are 0. They mean
--- nothing unless "tracked". "xid" is for "may have rolled back". "large": reading every table costs more than "note written tables".
+-- nothing unless "tracked". "xid" is for "has aborted transactions". "large": reading every table costs more than "note written tables".
 -- A condition on `c` may be appended.
 select pg_catalog.json_build_object(
   'tracked', pg_catalog.current_setting('track_counts')::boolean,
@@ -54,18 +54,20 @@ from (select nullif(pg_catalog.current_setting('syzygy.written', true), '')::pg_
 -- Resets the session's counters when it is next idle outside a transaction.
 select pg_catalog.pg_stat_force_next_flush()
 
---- may have rolled back
+--- has aborted transactions
 -- The counters include the work of savepoints and exception blocks that were rolled back. Such work leaves an aborted transaction ID
--- between the "xid" of two readings, $1 and $2. So do other sessions, which is why the ID counts only if the migration ($3) or a
+-- between the "xid" of two readings, $1 and $2. So do other sessions, which is why the ID counts only if the migration or a
 -- routine is able to roll back.
-select case when $2::bigint - $1::bigint > 100000 or exists (
+select $2::bigint - $1::bigint > 100000 or exists (
     select from pg_catalog.generate_series($1::bigint, least($2::bigint - 1, $1::bigint + 100000)) as id
     where pg_catalog.pg_xact_status(id::text::pg_catalog.xid8) = 'aborted')
-  then $3::boolean or exists (
-    select from pg_catalog.pg_proc where oid >= 16384 and proname !~ '^[!~]?syzygy_'
-      and pronamespace::pg_catalog.regnamespace::text <> 'syzygy_dropped'
-      and prosrc ~* '(?<!raise )[[:<:]](exception|rollback|subtransaction)[[:>:]]')
-  else false end
+
+--- a routine can roll back
+-- Planning this takes longer than a small migration, so it is asked only after the previous statement has returned true.
+select exists (
+  select from pg_catalog.pg_proc where oid >= 16384 and proname !~ '^[!~]?syzygy_'
+    and pronamespace::pg_catalog.regnamespace::text <> 'syzygy_dropped'
+    and prosrc ~* '(?<!raise )[[:<:]](exception|rollback|subtransaction)[[:>:]]')
 
 -- The remaining statements serve a rehearsal.
 

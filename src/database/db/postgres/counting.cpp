@@ -85,10 +85,13 @@ Counted PostgresCounting::stop() {
 }
 
 bool PostgresCounting::may_have_rolled_back(TransactionRange transactions, bool can_roll_back) {
-  const auto rows =
-      db_.query(shared_sql("may have rolled back"),
-                {std::to_string(transactions.first), std::to_string(transactions.end), can_roll_back ? "t" : "f"});
-  return rows ? rows->front()[0] == "t" : can_roll_back;
+  const auto aborted = db_.query(shared_sql("has aborted transactions"),
+                                 {std::to_string(transactions.first), std::to_string(transactions.end)});
+  if (!aborted) return can_roll_back;
+  if (aborted->front()[0] != "t") return false;
+  if (can_roll_back) return true;
+  const auto routine = db_.query(shared_sql("a routine can roll back"), {});
+  return routine && routine->front()[0] == "t";
 }
 
 // BEGIN adopts the statement's implicit transaction, so that the COMMIT ends it before the reading.

@@ -167,7 +167,9 @@ class RowCounter:
                 return
             if shared is not None:
                 caveats.add(Caveat.OTHER_SESSIONS)
-            if self._db.value(statement("may have rolled back", self._first_xid, self._last_xid, self._rolls_back or shared is not None)):
+            if self._db.value(statement("has aborted transactions", self._first_xid, self._last_xid)) and (
+                self._rolls_back or shared is not None or self._db.value(statement("a routine can roll back"))
+            ):
                 caveats.add(Caveat.ROLLED_BACK)
 
     def _read_shared(self) -> _Reading:
