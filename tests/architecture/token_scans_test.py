@@ -67,7 +67,14 @@ class TokenScans(unittest.TestCase):
             "f(1'000, \"//\", TokenList(dialect, text), 2'000);",
         ):
             self.assertTrue(scans_tokens(source), source)
-        for source in ('#include "migration/sql/text/lexer.h"', "// a Lexer", "/* a\nLexeme */", 'f("Lexer");', 'R"x(")\nLexer)x"', "Token t;"):
+        for source in (
+            '#include "migration/sql/text/lexer.h"',
+            "// a Lexer",
+            "/* a\nLexeme */",
+            'f("Lexer");',
+            'R"x(")\nLexer)x"',
+            "Token t;",
+        ):
             self.assertFalse(scans_tokens(source), source)
 
 

@@ -55,6 +55,36 @@ class Guard(CliTest):
             self.assertIn("Syzygy refuses CREATE TABLE", file.read())
         self.assertEqual(self.tables(site), ["early", "users"])
 
+    def token(self, site: Site, ahead: int = 0) -> str:
+        """The statements with which a session presents the current token, or another."""
+        return (
+            f"SELECT set_config('syzygy.token', (token + {ahead})::text, false), set_config('syzygy.incarnation', incarnation, false),"
+            " set_config('syzygy.application', application, false) FROM syzygy.fence;"
+        )
+
+    def test_a_token_is_checked_after_set_role(self) -> None:
+        site = self.migrated_site()
+        administer(site.database, "CREATE ROLE builder ROLE postgres; GRANT CREATE ON SCHEMA public TO builder")
+        self.guard(site, "install")
+        stale = psql(site.database, self.token(site, -1) + "SET ROLE builder; CREATE TABLE late (id int)")
+        self.assertIn("Syzygy refuses CREATE TABLE", stale.err)
+        current = psql(site.database, self.token(site) + "SET ROLE builder; CREATE TABLE early (id int)")
+        self.assertEqual(current.code, 0, current.err)
+
+    def test_the_fence_is_never_read_as_the_superuser(self) -> None:
+        site = self.migrated_site()
+        self.guard(site, "install")
+        run = psql(
+            site.database,
+            """CREATE FUNCTION name_reader() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN RAISE INFO 'read by %', current_user; RETURN true; END $$;
+            ALTER TABLE syzygy.fence RENAME TO moved;
+            CREATE VIEW syzygy.fence AS SELECT * FROM syzygy.moved WHERE public.name_reader();"""
+            + self.token(site)
+            + "CREATE TABLE early (id int); CREATE EXTENSION citext",
+        )
+        self.assertEqual(run.code, 0, run.err)
+        self.assertEqual(set(re.findall(r"read by (\w+)", run.err)), {"postgres"})
+
     def test_ddl_without_a_token(self) -> None:
         site = self.migrated_site()
         site.write(m0002_users=USERS)

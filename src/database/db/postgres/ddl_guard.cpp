@@ -1,8 +1,6 @@
 // ddl_guard.cpp - the event trigger, as text.
 #include "db/postgres/ddl_guard.h"
 
-#include <utility>
-
 #include "base/join.h"
 #include "db/quote.h"
 
@@ -13,10 +11,13 @@ constexpr std::string_view kCommentStart = "Syzygy refuses DDL with a stale toke
 constexpr std::string_view kRolesStart = ", roles ";
 
 // {schema}, {require} and {roles} are filled in. The function takes no lock, so it never delays a claim; a transaction
-// whose snapshot predates the claim (REPEATABLE READ) does not see that claim. Its search path is fixed, because it
-// runs with its owner's privileges.
-constexpr std::string_view kFunction = R"sql(create or replace function {schema}.guard() returns event_trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $guard$
+// whose snapshot predates the claim (REPEATABLE READ) does not see that claim.
+//
+// Reading a table can run its owner's code, so the fence is read only with privileges that the session already has. The
+// script of a trusted extension has more, but its CREATE EXTENSION has been checked. Every role may read the token,
+// because a migration may SET ROLE.
+constexpr std::string_view kFunction = R"sql(create function {schema}.guard() returns event_trigger
+language plpgsql set search_path = pg_catalog, pg_temp as $guard$
 declare
   presented text := coalesce(current_setting('syzygy.token', true), '');
   owner text := coalesce(nullif(current_setting('syzygy.application', true), ''), 'default');
@@ -26,6 +27,9 @@ declare
   held_bearer text;
 begin
   if presented <> '' then
+    if not pg_has_role(session_user, current_user, 'member') then
+      return;
+    end if;
     select f.token::text, f.incarnation into held_token, held_bearer from {schema}.fence f where f.application = owner;
     if held_token is distinct from presented or held_bearer is distinct from bearer then
       raise exception 'Syzygy refuses %: this session presents token % of the application %, and the fence holds %',
@@ -46,7 +50,11 @@ begin
     using errcode = 'object_not_in_prerequisite_state',
       hint = 'Use syzygy migrate or syzygy exec; or give a reason: SET syzygy.reason = ''...''; (it is written to the server log).';
 end
-$guard$)sql";
+$guard$;
+revoke all on function {schema}.guard() from public;
+grant usage on schema {schema} to public;
+grant select (application, token, incarnation) on {schema}.fence to public;
+)sql";
 
 std::string filled(std::string text, std::string_view what, std::string_view with) {
   for (std::size_t at = text.find(what); at != std::string::npos; at = text.find(what, at + with.size())) {
@@ -57,9 +65,10 @@ std::string filled(std::string text, std::string_view what, std::string_view wit
 
 std::string trigger_of(const std::string& schema) { return quoted_identifier(schema + "_guard"); }
 
-std::string with_reason(std::string script) {
-  // An existing guard may require a reason for its own replacement.
-  return "set local syzygy.reason = 'syzygy guard';\n" + std::move(script);
+// An existing guard may require a reason for its own removal. A function that was only replaced would keep its owner.
+std::string dropping(const std::string& schema) {
+  return "set local syzygy.reason = 'syzygy guard';\ndrop event trigger if exists " + trigger_of(schema) +
+         ";\ndrop function if exists " + quoted_identifier(schema) + ".guard();\n";
 }
 
 }  // namespace
@@ -79,15 +88,14 @@ std::string postgres_ddl_guard(const std::string& schema, const DdlGuard& guard)
   function = filled(function, "{require}", require ? "true" : "false");
   function = filled(function, "{roles}", roles + "]::text[]");
   const std::string trigger = trigger_of(schema);
-  return with_reason("drop event trigger if exists " + trigger + ";\n" + function + ";\nrevoke all on function " +
-                     quoted_identifier(schema) + ".guard() from public;\ncreate event trigger " + trigger +
-                     " on ddl_command_start execute function " + quoted_identifier(schema) +
-                     ".guard();\ncomment on event trigger " + trigger + " is " + quoted_literal(comment) + ";\n");
+  return dropping(schema) + function + "create event trigger " + trigger + " on ddl_command_start execute function " +
+         quoted_identifier(schema) + ".guard();\ncomment on event trigger " + trigger + " is " +
+         quoted_literal(comment) + ";\n";
 }
 
 std::string postgres_ddl_guard_removal(const std::string& schema) {
-  return with_reason("drop event trigger if exists " + trigger_of(schema) + ";\ndrop function if exists " +
-                     quoted_identifier(schema) + ".guard();\n");
+  return dropping(schema) + "revoke select (application, token, incarnation) on " + quoted_identifier(schema) +
+         ".fence from public;\n";
 }
 
 DdlGuard read_ddl_guard_comment(std::string_view comment, bool enabled) {
