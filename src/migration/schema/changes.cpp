@@ -21,7 +21,8 @@ KnownColumn column_of(const std::string& name, const op::AddColumn& column) {
           .constant_default = column.constant_default,
           .generated = column.generated,
           .owns_sequence = column.serial || column.identity,
-          .not_null_name = column.not_null_name};
+          .not_null_name = column.not_null_name,
+          .default_value = static_cast<const op::Default&>(column)};
 }
 
 std::array<std::vector<std::string>*, 3> named_by(KnownIndex& index) {
@@ -297,7 +298,8 @@ void Schema::create_index(const Action& action, bool guessed) {
          .method = created.method,
          .order = ++definitions_,
          .body = without_table_name(created.body, action.on.name),
-         .guessed = guessed});
+         .guessed = guessed,
+         .spared_by = created.spared_by});
 }
 
 void Schema::enter(KnownIndex index) {
@@ -508,6 +510,7 @@ void Schema::rename_part(const Action& action) {
   if (auto count = table.indexed.extract(action.part)) table.indexed[new_name] = std::move(count.mapped());
   for (KnownIndex& index : indexes) {
     for (auto* columns : named_by(index)) std::ranges::replace(*columns, action.part, new_name);
+    std::ranges::replace(index.spared_by, action.part, new_name);
     index.check = with_column_renamed(std::move(index.check), action.part, new_name);
     rename_in(ConstraintKind::kNone, index.body);
     enter(std::move(index));
@@ -650,6 +653,7 @@ void Schema::alter_column(const Action& action) {
     const bool has_one = action.is<op::SetDefault>();
     if (has_one && !known->has_default) known->default_since = migration_;
     known->has_default = has_one;
+    known->default_value = has_one ? action.get<op::Default>() : op::Default{};
     known->constant_default = known->took_default = false;
     known->owns_sequence = action.is<op::AddIdentity>() || (known->owns_sequence && has_one);
     known->generated = known->generated && has_one;

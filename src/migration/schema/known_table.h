@@ -32,7 +32,8 @@ struct KnownColumn {
   // It is split's converted copy of a column with a default, which the swap moves to it with dynamic SQL. Released
   // clients infer stages without that, so only Schema::is_omittable() follows it.
   bool took_default = false;
-  std::size_t order = 0;  // ascends with its position in the table; KnownTable::add() sets it
+  std::size_t order = 0;           // ascends with its position in the table; KnownTable::add() sets it
+  op::Default default_value = {};  // DefaultKind::kNone also if a migration does not show it
 };
 
 struct KnownConstraint {
@@ -80,6 +81,7 @@ struct KnownIndex {
   // It is unnamed, and has an expression or a numbered name. Released clients infer stages without it, so only the
   // queries for a Dependent see it.
   bool guessed = false;
+  std::vector<std::string> spared_by = {};  // as in op::Constraint
 };
 
 // An index or constraint, with enough of its text to create it again. The database may differ, so generated SQL must

@@ -53,6 +53,7 @@ struct ColumnType {
 
 struct Default {
   DefaultKind default_kind = DefaultKind::kNone;
+  std::string constant = {};  // of a column's constant default in PostgreSQL, as condition_text() spells it
 
   bool operator==(const Default&) const = default;
 };

@@ -32,7 +32,7 @@ std::optional<Operation> column_command(std::string_view type, const JsonValue& 
   if (type == "AT_SetExpression") return op::SetExpression{{{default_kind(definition)}}};
   if (type != "AT_ColumnDefault") return std::nullopt;
   if (definition.empty() || is_null_constant(definition)) return op::DropDefault{};
-  return op::SetDefault{{default_kind(definition)}};
+  return op::SetDefault{column_default(definition)};
 }
 
 std::optional<Operation> inheritance_command(std::string_view type, const JsonValue& definition) {

@@ -146,7 +146,7 @@ void read_default(const JsonValue& expression, op::AddColumn& column) {
   column.default_kind = DefaultKind::kConstant;  // DEFAULT NULL is constant but fills nothing
   if (is_null_constant(expression)) return;
   column.fills_itself = true;
-  column.default_kind = default_kind(expression);
+  static_cast<op::Default&>(column) = column_default(expression);
   column.constant_default = column.default_kind == DefaultKind::kConstant;
 }
 
@@ -216,6 +216,11 @@ DefaultKind default_kind(const JsonValue& expression) {
   };
   expression.walk(look);
   return kind;
+}
+
+op::Default column_default(const JsonValue& expression) {
+  const DefaultKind kind = default_kind(expression);
+  return {kind, kind == DefaultKind::kConstant ? condition_text(expression) : std::string()};
 }
 
 std::string assigned_twice(const JsonValue& targets) {

@@ -28,6 +28,7 @@ std::optional<std::vector<std::string>> casts_of(const JsonValue& expression, st
 
 // How the expression's value varies. Casts of constants are constants; only built-in functions are known.
 DefaultKind default_kind(const JsonValue& expression);
+op::Default column_default(const JsonValue& expression);
 bool is_null_constant(const JsonValue& expression);
 // Whether PostgreSQL looks this function name up among its built-ins first.
 bool is_builtin(const JsonValue& names);
