@@ -31,6 +31,8 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   questions/fill_answers.cpp questions/further_questions.cpp questions/split_verdict.cpp questions/stage_answers.cpp
   # The plain spelling of a framework's statements
   choose/column_defaults.cpp choose/spelling.cpp patterns/null_defaults.cpp patterns/subcommands.cpp patterns/temporary_defaults.cpp
+  # The keys that new code needs, or needs to be gone
+  choose/early_key_drops.cpp choose/new_column_keys.cpp pieces/default_keys.cpp
   sql/column_guard.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

@@ -119,11 +119,7 @@ bool Context::drops_what_was_added_apart(const Action& action) const {
 }
 
 std::optional<std::string> Context::given_default(const Action& action) const {
-  for (const std::string& key : {action.object.name + "." + action.part, action.part, std::string()}) {
-    const auto found = options.defaults.find(key);
-    if (found != options.defaults.end()) return found->second;
-  }
-  return std::nullopt;
+  return options.default_for(action.object, action.part);
 }
 
 bool Context::any_later(const ObjectName& table, const std::function<bool(const Action&)>& matches) const {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,7 @@ struct SplitDraft {
   std::vector<std::string> notes = {};      // about the file as a whole
   std::vector<std::string> decisions = {};  // as in SplitResult
   std::size_t released_with = 0;
+  std::set<std::size_t> movable_keys = {};  // the statements that remove a key which an answer can drop early
 
   [[nodiscard]] bool has_post_stage() const;
   [[nodiscard]] std::optional<Stage> answer_for(std::size_t statement) const;  // see SplitOptions::stage_for()

@@ -57,6 +57,7 @@ struct Piece {
     kSwaps,          // ends a bridge by replacing a column with its converted copy
     kCleansEarly,    // runs a cleanup before the deployment, although its constraint follows it
     kRepeats,        // repeats or ends a pre-deploy piece, so later statements do not depend on it
+    kDropsKeyEarly,  // drops a key that no earlier statement needs; see early_key_drops.h
     // Set by the schedule.
     kRetiresOverload,    // drops a routine whose calls cannot be confused with those of its other overloads
     kAddsUsedEnumValue,  // a later piece uses the value, which it cannot do in the same transaction

@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "migration/rewrite/choose/early_key_drops.h"
+#include "migration/rewrite/choose/new_column_keys.h"
 #include "migration/rewrite/choose/own_transactions.h"
 #include "migration/rewrite/choose/rerunnable_indexes.h"
 #include "migration/rewrite/choose/restate.h"
@@ -179,6 +181,9 @@ class Splitter {
     if (!draft_.options.unclear) use_context();
     keep_triggers_until_drops(draft_);
     if (draft_.options.writes_steps && !draft_.options.organize) take_safe_stages(draft_);
+    if (draft_.options.dialect != Dialect::kPostgres || draft_.options.organize) return {};
+    take_keys_of_new_columns(draft_);
+    if (draft_.options.has_new_recipes) early_key_drops_ = choose_early_key_drops(draft_);
     return {};
   }
 
@@ -190,7 +195,9 @@ class Splitter {
     // that.
     if (!draft_.has_post_stage() && draft_.rewritten) SYZYGY_TRY(cut_into_pieces(true));
     SYZYGY_TRY(check_triggers_are_skipped(draft_));
-    return check_columns(draft_);
+    SYZYGY_TRY(check_columns(draft_));
+    place_early_key_drops(draft_, early_key_drops_);
+    return {};
   }
 
   // Orders the pieces, and groups them into files.
@@ -492,6 +499,7 @@ class Splitter {
   std::optional<Stage> decided_;  // by `migrate`, if the statements were read in context
   std::vector<std::string> notes_;
   std::vector<std::string> recipes_decisions_;
+  std::vector<EarlyKeyDrop> early_key_drops_;
 };
 
 Result<SplitResult> split_transactions(const Migration& migration, const Schema& before, const SplitOptions& options) {

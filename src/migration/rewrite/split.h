@@ -82,6 +82,14 @@ struct SplitOptions {
     return std::ranges::any_of(written_steps, [&](const GeneratedStep& step) { return step.up.text.contains(text); });
   }
 
+  // The value of --default for the column.
+  [[nodiscard]] std::optional<std::string> default_for(const ObjectName& table, const std::string& column) const {
+    for (const std::string& key : {table.name + "." + column, column, std::string()}) {
+      if (const auto found = defaults.find(key); found != defaults.end()) return found->second;
+    }
+    return std::nullopt;
+  }
+
   // The stage that the author has given for the statements that begin on that line.
   [[nodiscard]] std::optional<Stage> stage_for(std::size_t line) const {
     const auto answer = answers.find(line);
@@ -116,7 +124,7 @@ struct SplitPart {
 struct SplitSource {
   std::string sql;
   Place place;
-  bool is_movable_key = false;  // the statement adds a unique key, which an answer can move before the deployment
+  bool is_movable_key = false;  // the statement adds or removes a key, which an answer can do before the deployment
 };
 
 struct SplitResult {

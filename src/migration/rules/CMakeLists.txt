@@ -58,5 +58,8 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   tool_steps/advice.cpp tool_steps/locks.cpp tool_steps/reads.cpp drops/programs.cpp loses_data/missed_writes.cpp
   # What concerns only some clients
   common/large_numbers.cpp fails_release/rows_written_back.cpp verdict/client_rules.cpp
-  repeatables/order.cpp)
+  repeatables/order.cpp
+  # Compares the keys between the stages with the final ones
+  keys/key_gaps.cpp keys/leaving_keys.cpp fails_release/dropped_column_blocks_deletes.cpp fails_release/dropped_column_default.cpp
+  fails_release/late_key_action.cpp loses_data/late_cascade.cpp)
 target_link_libraries(syzygy_migration_rules PUBLIC syzygy_migration_stage PRIVATE fmt::fmt)

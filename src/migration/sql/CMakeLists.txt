@@ -3,7 +3,7 @@ syzygy_library(syzygy_migration_sql action.cpp builtins.cpp detail.cpp dialect.c
   text/copy_rows.cpp text/hidden_characters.cpp text/keywords.cpp text/lexer.cpp text/statements.cpp text/white_space.cpp
   postgres/alter_table.cpp postgres/bodies.cpp postgres/columns.cpp postgres/conditions.cpp postgres/data.cpp postgres/definition_text.cpp
   postgres/definitions.cpp postgres/json.cpp postgres/names.cpp postgres/newer_syntax.cpp postgres/postgres_parser.cpp postgres/rights.cpp
-  postgres/rows.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
+  postgres/condition_outcomes.cpp postgres/rows.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   uses/analysis_cache.cpp uses/dynamic_sql.cpp uses/own_conditions.cpp uses/positional_use.cpp uses/references.cpp uses/row_copies.cpp
   uses/row_writes.cpp uses/table_copy.cpp uses/trigger_text.cpp uses/typed_literals.cpp
   editing/batch_key.cpp editing/batched_statement.cpp editing/clause_text.cpp editing/column_substitution.cpp editing/conflict_target.cpp

@@ -3,6 +3,7 @@
 #include "base/join.h"
 #include "base/name.h"
 #include "base/shell.h"
+#include "migration/rewrite/pieces/default_keys.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/editing/edits.h"
@@ -58,11 +59,11 @@ Fix default_fix(std::string words, const Action& column, std::string_view value)
 
 std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
                                        std::string question, std::vector<Fix> other_fixes) {
-  other_fixes.insert(
-      other_fixes.begin(),
-      default_fix("to store a value in the rows that have none for " + column.part +
-                      ", replace EXPRESSION with that value in SQL, such as 0 or, quoted for the shell, \"'none'\"",
-                  column));
+  std::string value = accepted_defaults(context, column);
+  if (value.empty()) value = "that value in SQL, such as 0 or, quoted for the shell, \"'none'\"";
+  other_fixes.insert(other_fixes.begin(), default_fix("to store a value in the rows that have none for " + column.part +
+                                                          ", replace EXPRESSION with " + value,
+                                                      column));
   return context.refuse({"SPLIT_DEFAULT_NEEDED",
                          std::move(problem),
                          std::move(question),
@@ -76,7 +77,7 @@ Result<void> check_given_default(const Context& context, const Action& action, c
   if (!is_expression(given)) return context.refuse(the_default + " is not an SQL expression", {quoted});
   if (context.options.dialect != Dialect::kPostgres) return {};
   const Conversion value = analyze_conversion(context.schema, action.object, given, "text");
-  if (!value.has_subquery && value.columns.empty()) return {};
+  if (!value.has_subquery && value.columns.empty()) return check_default_against_keys(context, action, given);
   const std::string reads = value.has_subquery ? " has a subquery" : " names column " + value.columns.front();
   return context.refuse(
       the_default + reads + ", which PostgreSQL does not allow in a default",

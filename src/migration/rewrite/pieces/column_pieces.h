@@ -21,7 +21,7 @@ Piece second_pass(const Context& context, const Action& action, const std::strin
 Fix default_fix(std::string words, const Action& column, std::string_view value = kExpressionPlaceholder);
 std::unexpected<Error> ask_for_default(const Context& context, const Action& column, std::string problem,
                                        std::string question, std::vector<Fix> other_fixes = {});
-// Refuses a value of --default that the server would not accept as a column's default.
+// Refuses a value of --default that the server would not accept as a column's default, or that a key rejects.
 Result<void> check_given_default(const Context& context, const Action& action, const std::string& given);
 std::unexpected<Error> ask_about_two_defaults(const Context& context, const Action& action);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "migration/rewrite/sql/action_undo.h"
+#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::recipes {
 
@@ -28,6 +29,17 @@ std::string constraint_name(const Action& action, const std::string& subject, st
 Stage stage_of_unique(const Context& context, const ClassifiedAction& classified) {
   if (is_pre(classified)) return Stage::kPreDeploy;
   return classified.prepared ? Stage::kPostDeploy : context.unclear.value_or(Stage::kPostDeploy);
+}
+
+bool is_foreign_key_wanted_early(const Context& context, const Action& key) {
+  if (constraint_kind(key) != ConstraintKind::kForeignKey || context.answer != Stage::kPreDeploy) return false;
+  // Earlier versions left the key late despite that answer. Their steps may have run, and only an action needs it.
+  const auto has_ignored_answer = [&](const GeneratedStep& step) {
+    return step.up.stage == Stage::kPostDeploy && step.up.text.contains("FOREIGN KEY") &&
+           split_answer_of(Dialect::kPostgres, step.up.text) == Stage::kPreDeploy;
+  };
+  return key.get<op::AddConstraint>().has_action ||
+         std::ranges::none_of(context.options.written_steps, has_ignored_answer);
 }
 
 std::unexpected<Error> refuse_recreated(const Context& context, const Action& index) {

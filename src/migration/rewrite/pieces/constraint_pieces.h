@@ -17,6 +17,8 @@ std::string name_for(const Context& context, const Action& constraint, std::span
 std::string constraint_name(const Action& action, const std::string& subject, std::string_view purpose);
 
 Stage stage_of_unique(const Context& context, const ClassifiedAction& classified);
+// Whether the author has given the stage pre_deploy for the statement that adds this foreign key.
+bool is_foreign_key_wanted_early(const Context& context, const Action& key);
 std::unexpected<Error> refuse_recreated(const Context& context, const Action& index);
 
 // Adds a temporary constraint, and validates it.

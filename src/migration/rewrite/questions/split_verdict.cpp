@@ -16,9 +16,11 @@ namespace {
 // The original statement of an objection, which may be about a file that does not exist yet.
 class StatementOrigins {
  public:
-  StatementOrigins(Dialect dialect, const Migration& original, std::span<const SplitSource> sources)
-      : unknown_{"", {original.up.first_line, 1}} {
+  StatementOrigins(Dialect dialect, const Migration& original, std::span<const SplitSource> sources,
+                   std::span<const Migration> directory)
+      : dialect_(dialect), directory_(directory), unknown_{"", {original.up.first_line, 1}} {
     const auto add = [&](const Statement& statement, Place place, bool is_movable_key) {
+      by_text_.try_emplace(statement.text, SplitSource{"", place, is_movable_key});
       by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax),
                               SplitSource{"", place, is_movable_key});
     };
@@ -31,13 +33,23 @@ class StatementOrigins {
   }
 
   [[nodiscard]] const SplitSource& of(const Objection& objection) const {
+    // The blocks that validate two keys of one table can begin alike.
+    if (objection.rule == kLateKeyAction.id) {
+      const auto statements =
+          statements_of(dialect_, directory_[objection.migration].up).value_or(std::vector<Statement>{});
+      const Statement* whole = statement_at(statements, objection.place);
+      if (whole != nullptr && by_text_.contains(whole->text)) return by_text_.at(whole->text);
+    }
     const auto found = by_excerpt_.find(objection.statement);
     return found != by_excerpt_.end() ? found->second : unknown_;
   }
   [[nodiscard]] bool is_unknown(const Objection& objection) const { return &of(objection) == &unknown_; }
 
  private:
+  Dialect dialect_;
+  std::span<const Migration> directory_;
   SplitSource unknown_;
+  std::map<std::string, SplitSource> by_text_;
   std::map<std::string, SplitSource> by_excerpt_;
 };
 
@@ -50,13 +62,37 @@ bool is_settled(const Objection& objection, std::size_t line, const SplitOptions
   return answer->second.names(objection.stage) && (answer->second.settles_keys || !needs_own);
 }
 
+// What --stage pre_deploy does to the key that the rule asks about, and what old code must do then. It continues the
+// rule's condition. Empty for other rules.
+std::string_view early_key_answer(std::string_view rule) {
+  static constexpr std::string_view kWithoutAction =
+      "and old code works without the key's action, change the key before the deployment";
+  static constexpr std::string_view kWithoutKey =
+      "and old code works without the key, drop the key before the deployment";
+  static const std::map<std::string_view, std::string_view> kAnswers = {
+      {kLateUnique.id, "and old code writes no duplicates, add the key before the deployment"},
+      {kLateKeyAction.id, "and old code satisfies the key and tolerates its action, add the key before the deployment"},
+      {kLateCascade.id, kWithoutAction},
+      {kLateForeignKeyDrop.id, kWithoutKey},
+      {kDroppedColumnBlocksDeletes.id, kWithoutKey},
+      {kDroppedTableBlocksDeletes.id, kWithoutKey},
+      {kDroppedColumnDefault.id,
+       "and old code needs neither the key nor ON CONFLICT on it, drop the key before the deployment"},
+      {kDropCheckedColumn.id, "and old code works without the constraint, drop the constraint before the deployment"}};
+  const auto found = kAnswers.find(rule);
+  return found != kAnswers.end() ? found->second : std::string_view();
+}
+
 // `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
 // needed for another. `flag` precedes a stage that answers only this one.
 std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
                                     const std::string& flag) {
   std::optional<Fix> change = objection.alternative;
-  if (!answer && objection.rule == kLateUnique.id && source.is_movable_key)
-    change = split_fix("and old code writes no duplicates, add the key before the deployment", flag + "pre_deploy");
+  // No stage accepts a late cascade, so the other one is still open.
+  const std::string_view early_key = early_key_answer(objection.rule);
+  if (!early_key.empty() && source.is_movable_key &&
+      (!answer || (objection.rule == kLateCascade.id && answer == objection.stage)))
+    change = split_fix(std::string(early_key), flag + "pre_deploy");
   if (!answer && objection.rule == kRejectingTrigger.id)
     change = split_fix("create the trigger once old code has stopped", flag + "post_deploy");
   std::vector<Fix> fixes;
@@ -90,7 +126,7 @@ Objection about_original(Objection objection, const Migration& original, const S
     if (const auto own = options.answers.find(source.place.line); own != options.answers.end())
       answer = own->second.stage;
     if (!answer) answer = original.up.stage;
-    if (objection.comes_first()) answer = objection.stage;
+    if (objection.comes_first() && (!answer || objection.rule != kLateCascade.id)) answer = objection.stage;
     objection.fixes = fixes_for_question(objection, source, answer,
                                          "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
     state_late_effects(options.dialect, written, objection.fixes);
@@ -172,12 +208,13 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .checkpoints = project.checkpoints};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
   std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });
-  const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources);
+  const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources, directory);
   std::erase_if(objections, [&](const Objection& one) { return is_settled(one, origins.of(one).place.line, options); });
   SplitVerdict verdict;
   for (const Objection& objection : objections) {
     if (is_about_size(objection)) verdict.oversized.insert(origins.of(objection).place.line);
-    if (objection.stops_split && objection.answered_by_stage && objection.rule != kStageAmbiguous.id)
+    const bool takes_stage = objection.answered_by_stage || objection.rule == kLateCascade.id;
+    if (objection.stops_split && takes_stage && objection.rule != kStageAmbiguous.id)
       verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
   }
   const bool by_line = verdict.questions.size() > 1 || !options.answers.empty();

@@ -27,21 +27,25 @@ bool loses_default(const Context& context, const Action& action, const InitialVa
 }
 
 // The constraints of an added column. CHECKs and foreign keys are added in `stage`; a unique index is built pre-deploy,
-// at `step`.
+// at `step`, and so is a foreign key that the author wants then.
 Result<void> append_constraints(const Context& context, Pieces& pieces, Stage stage, std::size_t step,
                                 const Action& action) {
   std::vector<std::string> names;  // as the server would choose them
   for (const Action& part : parts_of(action)) names.push_back(name_for(context, part, names));
   const std::vector<Apart> constraints = column_constraints_apart(context.statement, action.position, names);
   if (constraints.size() != names.size()) return context.not_taken_apart();
-  for (const Apart& apart : constraints) {
+  for (std::size_t i = 0; i < constraints.size(); ++i) {
+    const Apart& apart = constraints[i];
     const std::string drop =
         "ALTER TABLE " + context.table_of(action) + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     const Undo undo = constraint_removal(action.object, apart.name, apart.kind);
-    // Before the deployment the column is NULL in every row, so validation cannot fail.
-    if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
+    if (stage == Stage::kPostDeploy && is_foreign_key_wanted_early(context, parts_of(action)[i])) {
+      pieces.push_back(auxiliary_piece(Stage::kPreDeploy, step, apart.sql, undo, drop));
+      pieces.push_back(validate_piece(context, Stage::kPreDeploy, step + 1, action, apart.name));
+    } else if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
       append_verified(context, pieces, stage, action, apart);
     } else if (apart.kind != ConstraintKind::kUnique) {
+      // Before the deployment the column is NULL in every row, so validation cannot fail.
       pieces.push_back(auxiliary_piece(stage, 0, apart.sql, undo, drop));
       pieces.push_back(validate_piece(context, Stage::kPostDeploy, 1, action, apart.name));
     } else {

@@ -75,22 +75,23 @@ bool adds_check_or_foreign_key(const Context& context, const Action& action, con
 }
 
 Replacement add_constraint(const Context& context, const Action& action, const ClassifiedAction& classified) {
+  const std::string name = name_for(context, action);
+  const bool waits_for_drop = must_wait_for_drop(context, action, name);
+  const bool is_wanted_early = !waits_for_drop && !classified.prepared && is_foreign_key_wanted_early(context, action);
   if (constraint_kind(action) == ConstraintKind::kForeignKey && context.is_partitioned(action.object)) {
     context.note(
         "a foreign key on a partitioned table cannot be NOT VALID, so the statement is unchanged and "
         "scans each partition under its lock; apply it when traffic is low");
-    return std::nullopt;
+    return is_wanted_early ? context.only_in(Stage::kPreDeploy, action) : std::nullopt;
   }
-  const std::string name = name_for(context, action);
-  const bool waits_for_drop = must_wait_for_drop(context, action, name);
   const bool on_new_column = is_pre(classified) && !covers_filled_column(context, action) && !waits_for_drop;
-  Stage stage = on_new_column ? Stage::kPreDeploy : context.options.stages.new_constraint;
+  Stage stage = on_new_column || is_wanted_early ? Stage::kPreDeploy : context.options.stages.new_constraint;
   if (classified.classification.verdict == Verdict::kAmbiguous) stage = context.unclear.value_or(stage);
   if (waits_for_drop) stage = Stage::kPostDeploy;
   const auto apart = not_valid(context.statement, action.position, name);
   if (!apart) return context.not_taken_apart();
   if (action.get<op::AddConstraint>().not_valid) {
-    if (!on_new_column) return std::nullopt;
+    if (!on_new_column && !is_wanted_early) return std::nullopt;
     const bool alone = command_count(context.statement) == 1 && !action.part.empty();  // if so, keep its text
     return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
   }

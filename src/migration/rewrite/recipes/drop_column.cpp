@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/pieces/default_keys.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/bridge.h"
@@ -101,9 +102,10 @@ Result<void> announce_null(const Context& context, const Action& action, const K
         "Which value should old code find in " + action.part + " in the rows that new code inserts?",
         {default_fix("if old code never loads a row that new code has inserted, store NULL", action, "NULL")});
   }
+  const std::string accepted = accepted_defaults(context, action);
   context.note("old code may read NULL from " + described(action) +
                " in the rows that new code inserts. If old code needs a value there, split again with " +
-               default_fix("", action).code);
+               default_fix("", action).code + (accepted.empty() ? "" : ", and give " + accepted));
   return {};
 }
 

@@ -96,13 +96,15 @@ bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
          });
 }
 
-// Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL.
+// Sequelize sets NOT NULL before the default and the type. Neither of those changes which rows hold NULL, and a
+// unique key does not need it.
 bool keeps_nulls(const Piece& earlier, const Piece& later) {
   return (earlier.is(Piece::Role::kProvesNotNull) ||
           std::ranges::all_of(earlier.analysis.actions, &Action::is<op::SetNotNull>)) &&
          std::ranges::all_of(later.analysis.actions, [](const Action& action) {
-           const auto* const changed = action.as<op::AlterColumnType>();
-           return changed != nullptr ? !changed->converts : action.is<op::SetDefault, op::DropDefault>();
+           if (const auto* const changed = action.as<op::AlterColumnType>()) return !changed->converts;
+           return action.is<op::SetDefault, op::DropDefault>() ||
+                  (action.is<op::CreateIndex>() && constraint_kind(action) == ConstraintKind::kUnique);
          });
 }
 
@@ -502,6 +504,7 @@ const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) 
 
 std::string why_not_after(const Piece& earlier, const Piece& later, const Schema& before) {
   if (std::ranges::count(later.uses_copies, earlier.command) > 0) return {};
+  if (later.is(Piece::Role::kDropsKeyEarly)) return {};
   if (later.is(Piece::Role::kCleansEarly) && is_needless_for_cleanup(earlier, before)) return {};
   const Action& first = earlier.analysis.actions.front();
   if (may_bind_to_dropped_index(earlier, later)) {

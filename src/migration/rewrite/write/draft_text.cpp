@@ -5,6 +5,7 @@
 #include <set>
 #include <span>
 
+#include "migration/rewrite/choose/new_column_keys.h"
 #include "migration/rewrite/write/step_undo.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/schema/unique_keys.h"
@@ -115,7 +116,8 @@ std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const 
   if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
   if (drops_restored_key(draft, piece, file))
     text += "-- syzygy:ignore drop-unique because an equivalent key replaces it\n";
-  if (is_late_key_of_new_columns(draft, piece)) text += "-- syzygy:ignore late-unique because the column is new\n";
+  if (draft.options.has_written(kLateKeyOfNewColumn) && is_late_key_of_new_columns(draft, piece))
+    text += kLateKeyOfNewColumn;
   for (const Action& action : piece.analysis.actions) {
     const std::string_view rule = rule_misled_by_split(draft, action, file);
     if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";
@@ -264,7 +266,8 @@ std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
   std::string text;
   const bool runs_twice =
       piece.subject().is<op::ChangeRows>() && draft.options.runs_twice(draft.up.statements[piece.statement].place.line);
-  if (!piece.principal() && !runs_twice && !piece.subject().is<op::CreateIndex>()) return text;
+  const bool adds_key = piece.subject().is<op::CreateIndex>() || piece.kind == StepKind::kVerifyKey;
+  if (!piece.principal() && !runs_twice && !adds_key) return text;
   for (const Comment& comment : draft.up.statements[piece.statement].comments) {
     const auto ignore = read_ignore(comment);
     if (ignore && !piece.text.contains(comment.text)) text += comment.text + "\n";

@@ -21,6 +21,7 @@ bool adds_movable_key(const SplitDraft& draft, std::size_t statement) {
     return column == nullptr || !column->not_null;
   };
   const auto is_movable = [&](const Action& key) {
+    if (!key.other.name.empty() && key.is<op::AddConstraint, op::AddColumn>()) return !waits_for_drop(key);
     if (constraint_kind(key) != ConstraintKind::kPrimaryKey)
       return constraint_kind(key) == ConstraintKind::kUnique && !waits_for_drop(key);
     return !waits_for_drop(key) &&
@@ -46,9 +47,10 @@ bool takes_effect(const Piece& piece) {
 std::vector<SplitSource> sources_of(const SplitDraft& draft) {
   std::vector<SplitSource> sources;
   sources.reserve(draft.pieces.size());
-  for (const Piece& piece : draft.pieces)
-    sources.push_back(
-        {piece.sql, draft.up.statements[piece.statement].place, adds_movable_key(draft, piece.statement)});
+  for (const Piece& piece : draft.pieces) {
+    const bool is_movable = draft.movable_keys.contains(piece.statement) || adds_movable_key(draft, piece.statement);
+    sources.push_back({piece.sql, draft.up.statements[piece.statement].place, is_movable});
+  }
   return sources;
 }
 

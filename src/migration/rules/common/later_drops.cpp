@@ -12,12 +12,19 @@ void Drops::note(const Action& action, const Schema& before, std::size_t migrati
     tables_[key_of(object)] = number;
     if (before.exists(object) && !before.is_new(object)) in_use_[object] = number;
   }
+  if (action.is<op::DropColumn>()) columns_[key_of(object) + '\n' + action.part] = number;
   if (drops(action, ObjectKind::kSchema)) tables_[key_of({ObjectKind::kTable, object.name, ""})] = number;
 }
 
 void Drops::add(const Drops& later) {
   for (const auto& [key, number] : later.tables_) tables_[key] = number;
+  for (const auto& [key, number] : later.columns_) columns_[key] = number;
   for (const auto& [name, number] : later.in_use_) in_use_[name] = number;
+}
+
+bool LaterDrops::has_column(const ObjectName& table, const std::string& column) const {
+  const auto found = drops_.columns_.find(key_of(table) + '\n' + column);
+  return found != drops_.columns_.end() && found->second > migration_;
 }
 
 bool LaterDrops::has_table(const ObjectName& table) const {

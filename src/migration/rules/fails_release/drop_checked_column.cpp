@@ -1,73 +1,53 @@
-#include <algorithm>
-
 #include "migration/rules/common/messages.h"
+#include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/types.h"
-#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {
 
 constexpr const char* kMayFailUntilThen = ": new code's writes may fail until this migration has run";
 
-bool gets_a_value(const Schema& schema, const KnownColumn* column) {
-  return column != nullptr && (column->has_default || default_of_domain(schema, column->type) != DefaultKind::kNone);
-}
-
-// False if another column takes the name, so that new code never lacks it.
-bool table_remains_without(const Schema& after, const ObjectName& table, const std::string& column) {
-  return after.find_table(table) != nullptr && after.column(table, column) == nullptr;
-}
-
-// A CHECK over several columns also compares new code's values with the outdated ones in the dropped column.
-void check_constraint(const Schema& schema, const ObjectName& table, const std::string& column,
-                      const KnownConstraint& check, Report& report) {
-  if (check.kind != ConstraintKind::kCheck || is_split_helper(check.name) || schema.is_this_migration(check.since))
-    return;
-  const bool needs_value = !check.null_passes && !gets_a_value(schema, schema.column(table, column));
-  if (!needs_value && check.columns.size() == 1) return;
-  report.add({.message = "column " + column + " of " + describe(table) + " is dropped, but CHECK constraint " +
-                         check.name + " uses it" + kMayFailUntilThen,
+void check_constraint(const LeavingKey& key, const std::string& column, Report& report) {
+  report.add({.message = "column " + column + " of " + describe(key.table) + " is dropped, but CHECK constraint " +
+                         key.constraint.name + " uses it" + kMayFailUntilThen,
               .safe = "drop the CHECK in an earlier migration with -- syzygy:stage pre_deploy: ALTER TABLE " +
-                      sql_name(table) + " DROP CONSTRAINT " + sql_name(check.name) + ";",
-              .holds_after = [=, columns = check.columns](const Schema& after) {
-                const auto remains = [&](const std::string& one) { return after.column(table, one) != nullptr; };
-                return table_remains_without(after, table, column) &&
-                       (needs_value || std::ranges::any_of(columns, remains));
-              }});
+                      sql_name(key.table) + " DROP CONSTRAINT " + sql_name(key.constraint.name) + ";",
+              .holds_after = [=](const Schema& after) { return rejects_rows_without(key, column, after); }});
 }
 
 void check_domain(const Action& drop, const Schema& schema, Report& report) {
   const KnownColumn* column = schema.column(drop.object, drop.part);
-  if (column == nullptr || gets_a_value(schema, column) || !schema.may_reject_null(column->type)) return;
+  if (column == nullptr || column->has_default || default_of_domain(schema, column->type) != DefaultKind::kNone ||
+      !schema.may_reject_null(column->type))
+    return;
   report.add(
       {.message = "drops " + part_of(drop) + ", whose domain " + column->type + " may reject NULL" + kMayFailUntilThen,
        .safe = "give the column a default in an earlier migration: ALTER TABLE " + sql_name(drop.object) +
                " ALTER COLUMN " + sql_name(drop.part) + " SET DEFAULT ...;",
+       // If another column takes the name, new code never lacks it.
        .holds_after = [table = drop.object, name = drop.part](const Schema& after) {
-         return table_remains_without(after, table, name);
+         return after.find_table(table) != nullptr && after.column(table, name) == nullptr;
        }});
 }
 
 void check_drop_checked_column(const Action& action, const Subject& subject, Report& report) {
   const Schema& schema = subject.schema;
-  const KnownTable* table =
-      action.is<op::DropColumn, op::DropConstraint>() ? schema.find_table(action.object) : nullptr;
-  if (table == nullptr || action.object.kind != ObjectKind::kTable) return;
-  if (action.is<op::DropConstraint>()) {  // it is enforced until now, if one of its columns follows it
-    const KnownConstraint* check = schema.constraint(action.object, action.part);
-    if (check == nullptr) return;
-    for (const std::string& column : check->columns) {
-      if (table->column(column) != nullptr) check_constraint(schema, action.object, column, *check, report);
-    }
-    return;
+  if (!action.is<op::DropColumn, op::DropConstraint>() || action.object.kind != ObjectKind::kTable) return;
+  if (action.is<op::DropColumn>()) {
+    if (schema.use_of_column(action.object, action.part) == Use::kNew) return;
+    check_domain(action, schema, report);
   }
-  if (schema.use_of_column(action.object, action.part) == Use::kNew) return;
-  check_domain(action, schema, report);
-  const auto* const names = look_up(table->on_column, action.part);
-  if (names == nullptr) return;
-  for (const std::string& name : *names)
-    check_constraint(schema, action.object, action.part, table->constraints.at(name), report);
+  for (const LeavingKey& key : keys_leaving_with(action, subject)) {
+    const KnownConstraint& check = key.constraint;
+    if (check.kind != ConstraintKind::kCheck || is_split_helper(check.name) || schema.is_this_migration(check.since))
+      continue;
+    // A CHECK that is dropped by name is enforced until now, if one of its columns follows it.
+    for (const std::string& column : check.columns) {
+      if (key.is_named ? schema.column(key.table, column) != nullptr : column == action.part)
+        check_constraint(key, column, report);
+    }
+  }
 }
 
 }  // namespace
@@ -86,8 +66,8 @@ const Rule kDropCheckedColumn{
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =
-        "DROP COLUMN after the deployment, if the column has no default and its CHECK or domain may reject NULL, or if "
-        "a CHECK compares it with a column that remains.",
+        "DROP COLUMN after the deployment, if the column has no default and its CHECK or domain may reject NULL, if a "
+        "CHECK rejects its default or may reject a new one, or if a CHECK compares it with a column that remains.",
     .why = "New code omits the column, but the constraint is enforced until this migration has run.",
     .safe = R"sql(-- pre_deploy, in a separate migration
 ALTER TABLE orders DROP CONSTRAINT numbered;

@@ -1,36 +1,17 @@
-#include <algorithm>
-
 #include "migration/rules/common/messages.h"
+#include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
-#include "migration/sql/generated/split_output.h"
-#include "migration/sql/postgres/conditions.h"
 
 namespace syzygy::migration {
 namespace {
 
-// Whether the table ends up accepting a row that `dropped` rejects.
-bool accepts_more(const Schema& after, const ObjectName& name, const KnownConstraint& dropped) {
-  const KnownTable* table = after.find_table(name);
-  if (table == nullptr || after.kind_of(name) != ObjectKind::kTable) return false;
-  const auto is_gone = [&](const std::string& column) { return table->whole && table->column(column) == nullptr; };
-  if (std::ranges::any_of(dropped.columns, is_gone)) return false;
-  if (const KnownColumn* column = table->column(dropped.only_not_null); column != nullptr && column->not_null) {
-    return false;
-  }
-  return std::ranges::none_of(table->constraints, [&](const auto& named) {
-    return named.second.kind == ConstraintKind::kCheck && implies(named.second.check, dropped.check);
-  });
-}
-
 void check_late_check_drop(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::DropConstraint>() || is_split_helper(action.part)) return;
-  const KnownConstraint* dropped = subject.schema.constraint(action.object, action.part);
-  if (dropped == nullptr || dropped->kind != ConstraintKind::kCheck || dropped->check.empty()) return;
-  report.add({.message = "drops " + part_of(action, "constraint") +
-                         " after the deployment: until then, it rejects values that new code may write",
-              .holds_after = [table = action.object, check = *dropped](const Schema& after) {
-                return accepts_more(after, table, check);
-              }});
+  for (const LeavingKey& key : keys_leaving_with(action, subject)) {
+    report.add({.message = "drops " + part_of(action, "constraint") +
+                           " after the deployment: until then, it rejects values that new code may write",
+                .holds_after = [key](const Schema& after) { return rejects_new_values(key, after); }});
+  }
 }
 
 }  // namespace

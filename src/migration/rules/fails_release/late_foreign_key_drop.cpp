@@ -1,26 +1,13 @@
 #include <algorithm>
 
 #include "migration/rules/common/messages.h"
+#include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
 
 namespace syzygy::migration {
 namespace {
 
 constexpr const char* kRejectsUntilThen = " after the deployment: until then, it rejects rows that new code may write";
-
-// Whether the key's columns remain, and may refer to rows that do not exist.
-bool frees_columns(const Schema& after, const ObjectName& name, const KnownConstraint& dropped) {
-  const KnownTable* table = after.find_table(name);
-  if (table == nullptr || after.kind_of(name) != ObjectKind::kTable) return false;
-  const auto is_gone = [&](const std::string& column) { return table->whole && table->column(column) == nullptr; };
-  if (std::ranges::any_of(dropped.columns, is_gone)) return false;
-  return std::ranges::none_of(table->constraints, [&](const auto& named) {
-    const KnownConstraint& key = named.second;
-    // A key keeps the name that its table had, even after a rename.
-    return key.kind == ConstraintKind::kForeignKey && key.columns == dropped.columns &&
-           (same_object(key.other, dropped.other) || after.was_dropped(dropped.other));
-  });
-}
 
 // The net effect of an SQLite rebuild does not say which key it drops.
 bool rebuild_only_loses_key(const Action& drop, const Subject& subject) {
@@ -31,16 +18,15 @@ bool rebuild_only_loses_key(const Action& drop, const Subject& subject) {
 }
 
 void check_late_foreign_key_drop(const Action& action, const Subject& subject, Report& report) {
-  if (!action.is<op::DropConstraint>()) return;
-  if (rebuild_only_loses_key(action, subject))
+  if (action.is<op::DropConstraint>() && rebuild_only_loses_key(action, subject))
     return report.add("drops a foreign key of " + describe(action.object) + kRejectsUntilThen);
-  const KnownConstraint* dropped = subject.schema.constraint(action.object, action.part);
-  if (dropped == nullptr || dropped->kind != ConstraintKind::kForeignKey) return;
-  if (subject.schema.is_this_migration(dropped->since)) return;
-  report.add({.message = "drops " + part_of(action, "foreign key") + kRejectsUntilThen,
-              .holds_after = [table = action.object, key = *dropped](const Schema& after) {
-                return frees_columns(after, table, key);
-              }});
+  for (const LeavingKey& key : keys_leaving_with(action, subject)) {
+    const bool goes_with_parent = !same_object(key.table, action.object);
+    if ((!key.is_named && !goes_with_parent) || subject.schema.is_this_migration(key.constraint.since)) continue;
+    report.add(
+        {.message = "drops foreign key " + key.constraint.name + " of " + describe(key.table) + kRejectsUntilThen,
+         .holds_after = [key](const Schema& after) { return rejects_new_orphans(key, after); }});
+  }
 }
 
 constexpr std::string_view kPrismaKey =
@@ -60,11 +46,12 @@ const Rule kLateForeignKeyDrop{
                .needs_own_answer = true,
                .if_no = "if new code writes or deletes rows in a way that the key rejects",
                .if_yes = "if new code never violates the key, enforce the key until after the deployment"},
+    .also_ignored_as = {&kLateCascade},
     .when = When::kAfterDeployment,
     .sqlite = true,
     .triggers =
-        "A foreign key is dropped after the deployment, its columns remain, and it is not added again. A key with an "
-        "action, such as Prisma's ON UPDATE CASCADE, is dropped then by default.",
+        "A foreign key is dropped after the deployment, by name or with its parent, its columns remain, and it is not "
+        "added again. A key with an action, such as Prisma's ON UPDATE CASCADE, is dropped then by default.",
     .why = "Until the drop, new code can neither write rows that refer to nothing, nor delete the rows they refer to.",
     .safe = R"sql(-- if old code does not rely on the key's actions
 -- syzygy:stage pre_deploy)sql",

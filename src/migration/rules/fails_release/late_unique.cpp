@@ -1,40 +1,17 @@
 #include <algorithm>
 
-#include "migration/rules/common/messages.h"
+#include "migration/rules/keys/key_gaps.h"
 #include "migration/rules/rules.h"
-#include "migration/schema/table_indexes.h"
 #include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
 namespace {
 
-bool is_conflict_target(ConstraintKind kind) {
-  return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey;
-}
-
-// Whether ON CONFLICT already finds a key with these columns, or did until this migration dropped it.
-bool had_same_key(const Schema& schema, const ObjectName& name, const op::Constraint& key) {
-  const KnownTable* table = schema.find_table(name);
-  if (table == nullptr || key.columns.empty()) return false;
-  const auto serves = [&](const auto& old) {
-    return std::ranges::is_permutation(old.columns, key.columns) && (old.check.empty() || old.check == key.check);
-  };
-  const auto as_constraint = [&](const KnownConstraint* old) { return is_conflict_target(old->kind) && serves(*old); };
-  const auto as_index = [&](const KnownIndex* old) {
-    return old->unique && serves(*old) && (old->computed_from.empty() || old->computed_from == key.computed_from);
-  };
-  return std::ranges::any_of(schema.lived_with(name, "", key.columns), as_constraint) ||
-         std::ranges::any_of(indexes_of(schema, *table), as_index);
-}
-
 void check_late_unique(const Action& action, const Subject& subject, Report& report) {
-  if (!action.is<op::CreateIndex, op::AddConstraint>() || !is_conflict_target(constraint_kind(action))) return;
-  const auto* const constraint = action.as<op::AddConstraint>();
-  if (constraint != nullptr && !constraint->using_index.empty()) return;
+  if (!is_missing_for_upserts(action, subject.schema)) return;
   const ObjectName& table = action.table();
   const auto& key = action.get<op::Constraint>();
-  if (constraint == nullptr && action.if_exists && subject.schema.exists(action.object)) return;
-  if (subject.schema.kind_of(table) != ObjectKind::kTable || had_same_key(subject.schema, table, key)) return;
+  // The columns themselves are late then, which late-addition reports.
   const auto is_new = [&](const std::string& column) {
     return subject.schema.use_of_column(table, column) != Use::kInUse;
   };

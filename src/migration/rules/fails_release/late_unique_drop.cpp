@@ -1,48 +1,17 @@
-#include <algorithm>
-
 #include "migration/rules/common/messages.h"
+#include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
-#include "migration/schema/table_indexes.h"
-#include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
 namespace {
 
-bool is_unique_key(const KnownConstraint& constraint) {
-  return constraint.kind == ConstraintKind::kUnique || constraint.kind == ConstraintKind::kPrimaryKey;
-}
-
-// Whether another key of the table rejects every duplicate that `dropped` did.
-bool has_key_as_strict(const Schema& schema, const KnownTable& table, const KnownIndex& dropped) {
-  const auto is_subset = [&](const std::vector<std::string>& columns) {
-    return std::ranges::all_of(columns, [&](const auto& one) { return std::ranges::count(dropped.columns, one) > 0; });
-  };
-  for (const auto& [name, constraint] : table.constraints) {
-    if (is_unique_key(constraint) && is_subset(constraint.columns)) return true;
-  }
-  return std::ranges::any_of(indexes_of(schema, table), [&](const KnownIndex* index) {
-    const bool same_rows = index->computed_from == dropped.computed_from && index->check == dropped.check;
-    return index->unique && is_subset(index->columns) &&
-           (index->computed_from.empty() || same_rows || reject_same_rows(*index, dropped));
-  });
-}
-
-bool allows_new_duplicates(const Schema& after, const KnownIndex& dropped) {
-  const KnownTable* table = after.find_table(dropped.table);
-  if (table == nullptr || after.kind_of(dropped.table) != ObjectKind::kTable) return false;
-  const auto is_gone = [&](const std::string& column) {
-    return !column.empty() && table->whole && table->column(column) == nullptr;
-  };
-  return std::ranges::none_of(dropped.columns, is_gone) && std::ranges::none_of(dropped.computed_from, is_gone) &&
-         !has_key_as_strict(after, *table, dropped);
-}
-
 void check_late_unique_drop(const Action& action, const Subject& subject, Report& report) {
-  const auto dropped = key_dropped_by(action, subject.schema);
-  if (!dropped) return;
-  report.add({.message = "drops the unique " + part_of(action, "constraint") +
-                         " after the deployment: until then, it rejects the duplicates that new code may write",
-              .holds_after = [index = *dropped](const Schema& after) { return allows_new_duplicates(after, index); }});
+  for (const LeavingKey& key : keys_leaving_with(action, subject)) {
+    if (!key.is_named) continue;
+    report.add({.message = "drops the unique " + part_of(action, "constraint") +
+                           " after the deployment: until then, it rejects the duplicates that new code may write",
+                .holds_after = [key](const Schema& after) { return rejects_new_duplicates(key, after); }});
+  }
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ namespace {
 // A block that split wrote guards its own steps, which the rules would misjudge one by one.
 bool applies_to_split_blocks(const Rule& rule) {
   return rule.severity == Severity::kNote || rule.group == HazardGroup::kCannotWork || &rule == &kLateSwap ||
-         &rule == &kPreparedResultType || &rule == &kRowsWrittenBack;
+         &rule == &kPreparedResultType || &rule == &kRowsWrittenBack || &rule == &kLateKeyAction;
 }
 
 bool is_exempt(const Rule& rule, Exemptions exemptions) {

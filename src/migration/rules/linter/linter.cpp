@@ -756,11 +756,11 @@ std::size_t first_part(const std::vector<Migration>& migrations, std::size_t ind
 }
 
 // Completes or withdraws the findings from `first` on that depend on what is dropped later.
-void complete(std::deque<Finding>& findings, std::size_t first, const Drops& drops) {
+void complete(std::deque<Finding>& findings, std::size_t first, const Knowledge& known) {
   const auto begin = findings.begin() + static_cast<std::ptrdiff_t>(first);
   for (Finding& finding : std::ranges::subrange(begin, findings.end())) {
     if (!finding.completion) continue;
-    const std::string rest = finding.completion(LaterDrops(drops, finding.migration));
+    const std::string rest = finding.completion(LaterDrops(known.drops, finding.migration, known.of_rules()));
     if (rest.empty()) continue;
     finding.message += sanitize_line(rest);
     finding.completion = nullptr;
@@ -822,7 +822,7 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
   known.forms.emplace(migrations, options, known.directory, known.sqlite);
   // Of the release whose findings begin at `first`.
   const auto end_release = [&](std::size_t first) {
-    complete(report.findings, first, known.drops);
+    complete(report.findings, first, known);
     std::list<Finding> added;
     for (const auto& [index, found] : known.forms->end_release())
       std::ranges::move(File(migrations[index], options, known, report, rules).findings_for(index, found),

@@ -10,6 +10,11 @@
 namespace syzygy::migration {
 namespace {
 
+bool adds_same_foreign_key(const Action& generated, const Action& written) {
+  return !generated.other.name.empty() && same_object(generated.other, written.other) &&
+         std::ranges::equal(columns_of(generated), columns_of(written));
+}
+
 // The same kind of change to the same part, or the helper of a column that the author fills, converts or renames.
 bool stands_for(const Action& generated, const Action& written) {
   if (!same_object(generated.table(), written.table())) return false;
@@ -17,6 +22,8 @@ bool stands_for(const Action& generated, const Action& written) {
     return std::ranges::any_of(
         columns_of(written), [&](const std::string& column) { return generated.part.starts_with(column + "_syzygy"); });
   }
+  // A foreign key is validated under a temporary name.
+  if (generated.is<op::AddConstraint>() && adds_same_foreign_key(generated, written)) return true;
   if (written.is<op::AlterColumnType>() && generated.is<op::AddColumn>())
     return generated.part == written.part + "_syzygy_new";
   if (written.is<op::RenameColumn>() && generated.is<op::AddColumn>()) return generated.part == new_name_of(written);

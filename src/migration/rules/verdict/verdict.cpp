@@ -219,9 +219,13 @@ LintOptions hazards_only(const VerdictOptions& options) {
   return lint_options;
 }
 
+// `migrate` only warns about a late cascade, so it must still see what it refuses beside one.
 void keep_only_losses(std::vector<Objection>& objections) {
-  if (std::ranges::any_of(objections, &Objection::comes_first))
-    std::erase_if(objections, [](const Objection& one) { return !one.comes_first(); });
+  if (std::ranges::none_of(objections, &Objection::comes_first)) return;
+  const bool hides_refusals = std::ranges::any_of(
+      objections, [](const Objection& one) { return one.comes_first() && one.rule != kLateCascade.id; });
+  std::erase_if(objections,
+                [&](const Objection& one) { return !one.comes_first() && (hides_refusals || !one.stops_migrate); });
 }
 
 // A copy in SQL is asked about only after the losses of its release, whose fixes change or answer it.
