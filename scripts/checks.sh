@@ -243,6 +243,7 @@ check_split() {
   prepare_programs
   in_venv -m tests.e2e.split_oracle --cases "$cases" --seed "$SYZYGY_SEED" --jobs "$jobs"
   in_venv -m tests.e2e.split_oracle.moves --cases $((cases / 5)) --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.split_oracle.keys --cases $((cases / 10)) --seed "$SYZYGY_SEED"
   in_venv -m tests.e2e.split_oracle.patterns --cases $((cases / 5)) --seed "$SYZYGY_SEED"
 }
 

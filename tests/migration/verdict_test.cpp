@@ -229,10 +229,10 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users ALTER score TYPE numeric(8,6)", "late-type-change"},
       {"ALTER TABLE users ALTER score TYPE numeric(8,1)", "late-type-change"},
       {"ALTER TABLE users ALTER email TYPE varchar(4) USING email::varchar(4)", "late-type-change"},
-      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "changed-key-action, asks late-foreign-key-drop"},
+      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "late-cascade"},
       {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
        "REFERENCES teams ON DELETE SET NULL",
-       "changed-key-action"},
+       "late-cascade"},
       {"ALTER TABLE users DROP age; ALTER TABLE users RENAME visits TO age", "late-swap"},
       {"ALTER TABLE users DROP CONSTRAINT users_email_key", "late-unique-drop"},
       {"ALTER TABLE created_elsewhere DROP note", "drop-not-null-column"},
@@ -366,8 +366,64 @@ TEST(Verdict, AsksAboutAForeignKeyThatIsDroppedLate) {
   const std::string drop = "ALTER TABLE t DROP CONSTRAINT k";
   EXPECT_EQ(said_after(tables, drop), "late-foreign-key-drop");
   EXPECT_EQ(said_after(tables, kPre + drop), "ships");
-  EXPECT_EQ(said_after(tables, drop + ", DROP up"), "ships");
+  EXPECT_EQ(said_after(tables, drop + ", DROP up"), "dropped-column-blocks-deletes");
   EXPECT_EQ(said_after(tables, drop + "; DROP TABLE t"), "dropped-table-blocks-deletes");
+}
+
+TEST(Verdict, AsksAboutTheForeignKeyOfADroppedColumn) {
+  const auto dropping = [](const std::string& key, const char* change = "ALTER TABLE t DROP c") {
+    return said_after(
+        "CREATE TABLE p (id int PRIMARY KEY, b int, code text UNIQUE, UNIQUE (b, id));"
+        "CREATE TABLE t (b int, c " +
+            key + ")",
+        change);
+  };
+  const std::string cascade = "int REFERENCES p ON DELETE CASCADE";
+  const std::string composite = "int, FOREIGN KEY (b, c) REFERENCES p (b, id) ON DELETE SET NULL";
+  for (const std::string& key : {cascade, composite}) EXPECT_EQ(dropping(key), "late-cascade") << key;
+  EXPECT_EQ(dropping(cascade, "ALTER TABLE t DROP c; DROP TABLE p"), "ships");
+  EXPECT_EQ(dropping(composite + " (c)"), "ships");
+  EXPECT_EQ(dropping("int REFERENCES p ON DELETE SET NULL"), "ships");
+  EXPECT_EQ(dropping("text REFERENCES p (code) ON DELETE SET NULL"), "dropped-column-blocks-deletes");
+  EXPECT_EQ(dropping("int DEFAULT 1 REFERENCES p ON DELETE SET NULL"), "dropped-column-default");
+  EXPECT_EQ(dropping("int REFERENCES p", "DROP TABLE p CASCADE"), "late-foreign-key-drop");
+}
+
+TEST(Verdict, AsksIfTheValueOfADroppedColumnCanCollide) {
+  const auto dropping = [](const std::string& column, const std::string& key) {
+    return said_after("CREATE TABLE t (b int, c " + column + "); CREATE UNIQUE INDEX k ON t " + key,
+                      "ALTER TABLE t DROP c");
+  };
+  const std::vector<std::pair<std::string, std::string>> colliding = {
+      {"int DEFAULT 0", "(b, c)"},
+      {"date DEFAULT now()", "(b, c)"},
+      {"int", "(b, c) NULLS NOT DISTINCT"},
+      {"int", "(b) WHERE c IS NULL"},
+      {"int", "(b, coalesce(c, 0))"},
+      {"bool DEFAULT false", "(b) WHERE NOT c"},
+      {"text DEFAULT 'a'", "(b) WHERE c IN ('a', 'b')"}};
+  for (const auto& [column, key] : colliding)
+    EXPECT_EQ(dropping(column, key), "dropped-column-default") << column << key;
+  const std::vector<std::pair<std::string, std::string>> harmless = {
+      {"int", "(b, c)"},
+      {"serial", "(b, c)"},
+      {"text", "(lower(c))"},
+      {"bool DEFAULT false", "(b) WHERE c"},
+      {"bool DEFAULT true", "(b) WHERE c IS NOT TRUE"},
+      {"int DEFAULT 0", "(b) WHERE c BETWEEN 1 AND 2 AND b > 0"},
+      {"text DEFAULT 'a'", "(b) WHERE c NOT IN ('a', 'b')"},
+      {"int DEFAULT 0, UNIQUE (b)", "(b, c)"}};
+  for (const auto& [column, key] : harmless) EXPECT_EQ(dropping(column, key), "ships") << column << key;
+  EXPECT_EQ(said_after("CREATE TABLE t (b int, c int DEFAULT 0 CHECK (c > 0))", "ALTER TABLE t DROP c"),
+            "drop-checked-column");
+}
+
+TEST(Verdict, AsksAboutAnActionThatComesLate) {
+  const std::string add = "ALTER TABLE users ADD FOREIGN KEY (age) REFERENCES teams ";
+  EXPECT_EQ(said({add + "ON DELETE SET NULL"}), "asks late-key-action");
+  EXPECT_EQ(said({add + "ON UPDATE CASCADE"}), "asks late-key-action");
+  EXPECT_EQ(said({add + "ON DELETE RESTRICT"}), "ships");
+  EXPECT_EQ(said({kPost + add + "ON DELETE CASCADE"}), "ships");
 }
 
 TEST(Verdict, AsksAboutAUniqueKeyThatComesLate) {

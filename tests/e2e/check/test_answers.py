@@ -99,7 +99,7 @@ class SplitTest(BranchTest):
             self.assertNotRegex(refusal, r"--stage \S*pre_deploy")
 
     def test_a_change_that_moves_to_the_other_stage_is_named(self):
-        said = self.split("ALTER TABLE log ADD item int DEFAULT 1 REFERENCES items ON DELETE CASCADE;\n")
+        said = self.split("ALTER TABLE log ADD item int DEFAULT 1 REFERENCES items;\n")
         self.assertIn("is pre_deploy unsplit, but takes full effect only after the deployment", said)
         self.assertNotIn("unsplit", self.split(WIDEN))
 

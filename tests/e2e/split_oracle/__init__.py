@@ -23,6 +23,7 @@ migration carries old code's writes from the old reference to the new one, so no
     races                                two sessions that upsert one new key at the same moment
     traffic, trial                       run the applications, and take one case through its release
     batch, results, floors, report       run many cases, and judge and summarize them
+    keys                                 compares the keys between the stages with the final ones
     moves                                a model of its own for values that are copied in both directions
     patterns                             another for moves to other tables, and recipes for several statements or files
     history                              the same test for a project's own migrations

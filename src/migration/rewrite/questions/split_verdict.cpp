@@ -77,7 +77,7 @@ std::string_view early_key_answer(std::string_view rule) {
       {kDroppedColumnBlocksDeletes.id, kWithoutKey},
       {kDroppedTableBlocksDeletes.id, kWithoutKey},
       {kDroppedColumnDefault.id,
-       "and old code needs neither the key nor ON CONFLICT on it, drop the key before the deployment"},
+       "and old code needs neither the key nor its ON CONFLICT, drop the key before the deployment"},
       {kDropCheckedColumn.id, "and old code works without the constraint, drop the constraint before the deployment"}};
   const auto found = kAnswers.find(rule);
   return found != kAnswers.end() ? found->second : std::string_view();
