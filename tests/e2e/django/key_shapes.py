@@ -103,4 +103,10 @@ _SHAPES = {
         N, f"{N}; code = TextField(default='')" + together("n", "code"), TWO, upsert("code='a'", "n", "code"), "late-unique"
     ),
 }
+# The same removals in a migration that gets online steps, because another field becomes required.
+for _name in ("cascade", "protect", "default_key"):
+    _shape = _SHAPES[_name]
+    _SHAPES[f"{_name}_steps"] = _shape._replace(
+        old=f"{_shape.old}; note = TextField(null=True)", new=f"{_shape.new}; note = TextField(default='')"
+    )
 SHAPES = {name: shape for name, shape in _SHAPES.items() if django.VERSION >= shape.since}

@@ -30,6 +30,17 @@ for app, code in json.loads(os.environ["CODE"]).items():
 print(json.dumps(results))
 """
 
+FILLED_KEY = """
+from django.db import migrations, models
+class Migration(migrations.Migration):
+    dependencies = [("new_key", "0001_initial")]
+    operations = [
+        migrations.AddField("Ticket", "code", models.TextField(null=True)),
+        migrations.RunSQL("UPDATE new_key_ticket SET code = 't' || id", migrations.RunSQL.noop),
+        migrations.AlterField("Ticket", "code", models.TextField(unique=True)),
+    ]
+"""
+
 
 def with_rule(*rules):
     return sorted(name for name, shape in SHAPES.items() if shape.rule in rules)
@@ -135,6 +146,22 @@ class KeyTest(DeveloperCase):
         for app in self.apps:
             self.write_models(app, SHAPES[app].new)
         self.assertNotIn("warning", self.manage("makemigrations", "--noinput"))
+        self.assertEqual(self.noticing(), {})
+
+    def test_a_key_that_online_steps_postpone_is_asked_about(self):
+        self.begin(["late_key"])
+        self.write_models("late_key", f"{SHAPES['late_key'].new}; note = TextField(null=True)")
+        self.manage("makemigrations", "--no-split", "--name", "both")
+        self.assertIn("[late-unique]", self.manage("syzygysplit", "late_key.0002", code=65))
+        self.manage("syzygysplit", "late_key.0002", "--flag=--stage=pre_deploy")
+        self.assertEqual(self.noticing(), {})
+
+    def test_a_new_required_key_that_is_filled_by_sql_serves_upserts_from_the_start(self):
+        self.begin(["new_key"])
+        self.write_models("new_key", SHAPES["new_key"].new.replace(", null=True", ""))
+        self.site.write("new_key/migrations/0002_code.py", FILLED_KEY)
+        self.manage("syzygysplit", "new_key.0002", "--flag=--fill=code=once")
+        self.assertEqual(self.lint_errors(code=0), [])
         self.assertEqual(self.noticing(), {})
 
 

@@ -26,6 +26,7 @@ from ..online.steps_file import StepsError
 from .findings import review_each
 from .history import history_of
 from .inference import GENERATED, QUESTION, Inference, remedy
+from .lingering_keys import LINGERING_RULES
 from .losses import LATE_COPY, MISSED, SHARED_DEFAULT, losses, of_each_fill, of_unknown_releases, unanswered
 from .order import keeping_values, order_advice
 from .waiting import deferred
@@ -54,7 +55,7 @@ def check_stages(app_configs: Optional[Sequence[Any]] = None, **_: Any) -> List[
 def objections(loader: Any, connection: Any, program: str, key: Key) -> List[checks.CheckMessage]:
     """What the system check would report about this migration, whether or not ``makemigrations`` wrote it."""
     inference = Inference(loader, connection, program)
-    found = [one for one in losses(inference, {key}) if one.name or one.rule in (MISSED, SHARED_DEFAULT)]
+    found = [one for one in losses(inference, {key}) if one.name or one.rule in (MISSED, SHARED_DEFAULT, *LINGERING_RULES)]
     asked = [checks.Warning(f"This migration {one.summary()}.", one.hint(), ".".join(key)) for one in found]
     return [*_without_stage(inference, {key}), *_with_findings(inference, {key}), *_behind_post_deploy(inference, {key}), *asked]
 
