@@ -40,6 +40,28 @@ TEST(Sources, AnErrorHandlerIsFoundInEachLanguage) {
   EXPECT_FALSE(has_error_handler("add_column :rescue_dogs, 'catch', :text"));
 }
 
+TEST(Sources, CodeThatOnlyTheDownFunctionReachesIsNoEvidence) {
+  const std::string helper = "def undo():\n    try:\n        drop()\n\n    except Exception:\n        pass\n";
+  const std::string ruby = "class A\n  def up\n    add\n  end\n  def self.down\n    drop\n  rescue\n  end\nend";
+  for (const std::string& code : std::vector<std::string>{
+           "def upgrade():\n    add()\ndef downgrade() -> None:\n    try:\n        drop()\n",
+           helper + "def upgrade():\n    add()\ndef downgrade():\n    undo()\n",
+           ruby,
+           "exports.up = (db) => add(db);\nexports.down = (db) =>\n  drop(db).catch(() => {});",
+           "class A {\n  public async down(q: QueryRunner) {\n    await q.query(sql).catch(log);\n  }\n}",
+       }) {
+    EXPECT_FALSE(has_error_handler(without_down_code(code))) << code;
+  }
+  for (const std::string& code : std::vector<std::string>{
+           "def upgrade():\n    undo()\ndef downgrade():\n    undo()\n" + helper,
+           "def downgrade():\n    try:\n        drop()\ndef upgrade():\n    downgrade()\n",
+           "def downgrade():\n    upgrade()\ndef upgrade():\n    try:\n        add()\n",
+           "exports.down = drop; exports.up = (db) =>\n  add(db).catch(() => {});",
+       }) {
+    EXPECT_TRUE(has_error_handler(without_down_code(code))) << code;
+  }
+}
+
 TEST(Sources, TheClientsClockIsAnInputAndTheServersIsNot) {
   EXPECT_EQ(outside_input_of("name = \"events_#{Time.now.year}\""), "Time.now");
   EXPECT_EQ(outside_input_of("const year = new Date().getFullYear();"), "new Date()");

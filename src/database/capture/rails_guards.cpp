@@ -4,7 +4,6 @@
 #include <array>
 #include <ranges>
 
-#include "migration/source/text.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/editing/existence_tests.h"
 
@@ -46,22 +45,6 @@ constexpr auto kGuardedInRuby = std::to_array<GuardedMethod>({
     {"remove_foreign_key", is_of_kind<migration::op::DropConstraint>},
     {"remove_check_constraint", is_of_kind<migration::op::DropConstraint>},
 });
-
-// A down method or block ends with the first line that is indented no further.
-std::string without_down_code(std::string_view source) {
-  constexpr std::size_t kOutside = std::string_view::npos;
-  std::string code;
-  std::size_t down = kOutside;
-  for (const migration::Line& line : migration::lines_of(source)) {
-    const std::size_t indent = line.text.find_first_not_of(" \t\r");
-    if (indent > down) continue;
-    const bool begins = has_identifier(line.text, "def down") || has_identifier(line.text, "def self.down") ||
-                        line.text.contains(".down do") || line.text.contains(".down {");
-    down = begins ? indent : kOutside;
-    if (!begins) code.append(line.text).append("\n");
-  }
-  return code;
-}
 
 // Empty if the call has none.
 std::string guard_option_of(const std::string& call) {

@@ -291,7 +291,7 @@ bool has_computed_date(std::string_view sql, std::string_view source) {
 
 // Empty if there is none.
 std::string doubt_about(const RecordedMigration& migration, int year, int month) {
-  const std::string_view source = migration.source ? std::string_view(migration.source->text) : "";
+  const std::string source = migration.source ? without_down_code(migration.source->text) : "";
   const bool only_merges = migration.record.replaces.size() > 1 && !has_condition(source);
   if (migration.transactions.empty() && !only_merges) return "it sent no SQL";
   for (const std::string& sql : changes_and_settings_of(migration)) {

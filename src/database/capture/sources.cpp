@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "base/escaping.h"
@@ -135,6 +136,69 @@ std::string without_plain_strings(std::string_view line) {
   return code;
 }
 
+// The function that the line defines in Python, Ruby or JavaScript, as in `def self.down`, `async down(` and
+// `exports.down =`. Empty if it defines none.
+std::string_view defined_function(std::string_view line) {
+  if (line.contains(".down do") || line.contains(".down {")) return "down";  // a block of Rails' `reversible`
+  constexpr auto kDefiners = std::to_array<std::string_view>({"def ", "function ", "async ", "const "});
+  constexpr auto kPrefixes = std::to_array<std::string_view>({"export ", "public ", "module.", "exports.", "self."});
+  bool defines = line.contains("exports.") || line.ends_with('{');
+  for (std::size_t size = 0; size != line.size();) {
+    size = line.size();
+    for (const std::string_view word : kDefiners) defines = line.starts_with(word) || defines;
+    for (const auto& words :
+         {std::span<const std::string_view>(kDefiners), std::span<const std::string_view>(kPrefixes)}) {
+      for (const std::string_view word : words) line.remove_prefix(line.starts_with(word) ? word.size() : 0);
+    }
+  }
+  std::size_t end = 0;
+  while (is_in_word(line, end) || (end < line.size() && line[end] == '_')) ++end;
+  return defines ? line.substr(0, end) : "";
+}
+
+// A function ends before the next line that is not indented further. A string or a signature that continues on such a
+// line ends it too early, which only leaves more evidence.
+struct FunctionText {
+  std::string_view name;
+  std::size_t begin = 0;  // in bytes
+  std::size_t end = 0;
+};
+
+// The outermost ones, in order.
+std::vector<FunctionText> functions_in(std::string_view source,
+                                       const std::function<bool(std::string_view)>& is_wanted) {
+  std::vector<FunctionText> functions;
+  std::optional<std::size_t> open_indent;
+  for (std::size_t begin = 0, end = 0; begin < source.size(); begin = end) {
+    end = std::min(source.find('\n', begin), source.size() - 1) + 1;
+    const std::string_view line = source.substr(begin, end - begin);
+    const std::size_t indent = line.find_first_not_of(" \t\r\n");  // npos for an empty line
+    if (open_indent && indent > *open_indent) {
+      functions.back().end = end;
+      continue;
+    }
+    const std::string_view code = migration::trimmed(line.substr(0, line.find('\n')));
+    const std::string_view name = defined_function(code);
+    const bool opens = !name.empty() && is_wanted(name) && !has_whole_word(code, "up", "_");
+    open_indent = opens ? std::optional(indent) : std::nullopt;
+    if (opens) functions.push_back({name, begin, end});
+  }
+  return functions;
+}
+
+// `module.exports = { up, down }` and Ruby's `:down` name the function without calling it.
+bool may_call(std::string_view source, std::string_view function) {
+  return std::ranges::any_of(code_lines(source), [&](std::string_view line) {
+    return !line.contains("export") && defined_function(line) != function &&
+           has_whole_word(without_plain_strings(line), function, "_:");
+  });
+}
+
+// Alembic's template for several databases has downgrade_NAME() for each.
+bool is_down_function(std::string_view name) {
+  return name == "down" || name == "downgrade" || name.starts_with("downgrade_");
+}
+
 }  // namespace
 
 std::vector<SourceFile> read_source_files(const Tool& tool) {
@@ -240,6 +304,26 @@ std::vector<std::string> ruby_statements(std::string_view source) {
     continues = depth > 0 || line.ends_with(',') || line.ends_with('=') || line.ends_with('\\');
   }
   return statements;
+}
+
+std::string without_down_code(std::string_view source) {
+  std::string code(source);
+  std::set<std::string> used_by_down;
+  const auto may_serve_down = [&](std::string_view name) {
+    const bool is_entry_point = name == "up" || name == "change" || name.starts_with("upgrade");
+    return is_down_function(name) || (!is_entry_point && used_by_down.contains(std::string(name)));
+  };
+  for (std::size_t size = 0; size != code.size();) {
+    size = code.size();
+    for (const FunctionText& function : functions_in(code, may_serve_down)) {
+      std::string rest = code.substr(0, function.begin) + code.substr(function.end);
+      if (may_call(rest, function.name)) continue;
+      used_by_down.merge(identifiers_in(std::string_view(code).substr(function.begin, function.end - function.begin)));
+      code = std::move(rest);
+      break;
+    }
+  }
+  return code;
 }
 
 bool has_condition(std::string_view source) {

@@ -49,6 +49,8 @@ std::set<std::string> identifiers_in(std::string_view source);
 // The lines of Ruby code, without comments, each joined with those that continue its list of arguments.
 std::vector<std::string> ruby_statements(std::string_view source);
 
+// Without the down function, and without the helpers that only it uses. No capture runs that code.
+std::string without_down_code(std::string_view source);
 // Whether it has a branch or a loop with a condition.
 bool has_condition(std::string_view source);
 // Whether it mentions `rowcount`, or uses a Query, whose update() and delete() return that number.
