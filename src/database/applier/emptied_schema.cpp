@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
 #include "migration/source/order.h"
@@ -15,7 +16,7 @@ namespace {
 
 // Whether it may drop or move tables that it does not name.
 bool may_remove_any_table(const migration::Action& action, std::string_view statement) {
-  if (action.is<migration::op::Opaque, migration::op::Unknown>()) {
+  if (has_unknown_effects(action)) {
     const std::string text = to_lower(statement);
     const auto* const call = action.as<migration::op::Call>();
     return (call != nullptr && call->is_procedure) || text.contains("drop") || text.contains("schema");

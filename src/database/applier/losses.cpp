@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/sql/generated/split_output.h"
 
 namespace syzygy::applier {
@@ -197,8 +198,7 @@ class LossReader {
 bool has_unseen_code(const migration::Analysis& analysis) {
   return std::ranges::any_of(analysis.actions, [](const Action& action) {
     const ObjectKind kind = action.object.kind;
-    return action.is<migration::op::Call, migration::op::HiddenCode, migration::op::Unknown, migration::op::DropOwned,
-                     migration::op::UpdateExtension>() ||
+    return runs_unknown_code(action) || action.is<migration::op::DropOwned>() ||
            (action.cascade && (kind == ObjectKind::kFunction || kind == ObjectKind::kOther));
   });
 }

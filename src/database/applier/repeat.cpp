@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/source/step_identity.h"
 #include "migration/sql/generated/split_output.h"
 
@@ -44,8 +45,7 @@ std::size_t session_needed_until(const migration::PlannedStep& step, std::size_t
     if (!action.temporary) continue;
     const std::string name = to_lower(action.object.name);
     const auto may_use = [&](std::size_t i) {
-      return to_lower(step.statements[i].text).contains(name) ||
-             any_action(step, i, [](const migration::Action& one) { return one.is<migration::op::Opaque>(); });
+      return to_lower(step.statements[i].text).contains(name) || any_action(step, i, migration::has_unknown_effects);
     };
     std::size_t last = step.statements.size() - 1;
     while (last > index && !may_use(last)) --last;
@@ -75,9 +75,8 @@ bool is_one_change(const migration::PlannedStep& step, std::size_t index) {
          !any_action(
              step, index,
              [](const migration::Action& action) {
-               return action.concurrently ||
-                      action.is<migration::op::Opaque, migration::op::Unknown, migration::op::Reindex,
-                                migration::op::Maintenance, migration::op::Select>();
+               return action.concurrently || has_unknown_effects(action) ||
+                      action.is<migration::op::Reindex, migration::op::Maintenance, migration::op::Select>();
              });
 }
 

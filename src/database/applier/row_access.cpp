@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/split_output.h"
@@ -76,8 +77,12 @@ bool catches_refusals(const std::string& body) {
 std::optional<db::RowAccess> row_access(std::string_view statement, const migration::Analysis& analysis) {
   if (migration::is_split_block(statement) && !has_action<op::Write>(analysis)) return std::nullopt;
   db::RowAccess access;
+  // Unlike runs_unknown_code(), this omits a call, whose routine the catalog shows, and an extension's scripts, which
+  // do not know the application's tables.
   access.unknown = has_action<op::HiddenCode, op::Unknown>(analysis);
-  const bool queries = has_action<op::Write, op::Select, op::AsQuery, op::SelectInto, op::Refresh, op::Call>(analysis);
+  const bool queries = std::ranges::any_of(analysis.actions, [](const migration::Action& action) {
+    return action.is<op::Call>() || (may_read_rows(action) && !runs_unknown_code(action));
+  });
   const bool runs_functions = queries || has_action<op::AddColumn, op::AlterColumnType>(analysis);
   for (const migration::ObjectName& name : analysis.names) {
     if (!name.schema.empty()) access.schemas.insert(name.schema);

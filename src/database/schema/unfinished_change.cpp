@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "db/quote.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/generated/split_output.h"
@@ -80,7 +81,7 @@ bool has_name(std::string_view text, std::string_view name) {
 
 bool may_reverse(const std::string& statement, const migration::Analysis& analysis, const MissingEffect& effect) {
   const auto replaces = [&](const migration::Action& action) {
-    return action.cascade || action.is<migration::op::Opaque, migration::op::Unknown>() ||
+    return action.cascade || has_unknown_effects(action) ||
            (action.is<migration::op::Create, migration::op::RenameObject, migration::op::SetSchema>() &&
             name_after(action).name == effect.table);
   };

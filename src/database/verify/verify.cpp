@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/sql/text/keywords.h"
 #include "scratch/migrator.h"
 #include "verify/checker.h"
@@ -53,7 +54,7 @@ bool may_affect(const migration::Analysis& analysis, const std::set<std::string>
     const migration::ObjectName& table =
         action.object.kind == migration::ObjectKind::kIndex ? action.on : action.object;
     return table.kind != migration::ObjectKind::kTable || table.name.empty() || action.cascade ||
-           action.is<migration::op::Opaque>() || names.contains(table.name) || names.contains(new_name_of(action)) ||
+           has_unknown_effects(action) || names.contains(table.name) || names.contains(new_name_of(action)) ||
            names.contains(action.other.name);
   });
 }

@@ -1,2 +1,2 @@
-syzygy_library(syzygy_migration_effects effects.cpp objects.cpp postgres_locks.cpp postgres_passes.cpp sqlite_passes.cpp)
+syzygy_library(syzygy_migration_effects effects.cpp objects.cpp operation_traits.cpp postgres_locks.cpp postgres_passes.cpp sqlite_passes.cpp)
 target_link_libraries(syzygy_migration_effects PUBLIC syzygy_migration_schema)

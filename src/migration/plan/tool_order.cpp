@@ -9,6 +9,7 @@ namespace syzygy::migration::planning {
 namespace {
 
 bool leaves_schema_alone(const Action& action) {
+  // A program's calls count as queries here, although runs_unknown_code() holds for them.
   return action.temporary || action.is<op::Write, op::Truncate, op::Select, op::Call, op::Maintenance, op::Session,
                                        op::Begin, op::Commit, op::Rollback, op::Savepoint>();
 }
@@ -28,6 +29,7 @@ std::string_view effect_on_rows(const Action& action, bool of_split) {
   if (of_split) return {};  // its guards and its dynamic SQL change no rows
   // Until then, the name may belong to a column that is about to be dropped with what the program has written.
   if (action.is<op::AddColumn, op::CreateTable>()) return "adds a table or column";
+  // Unlike runs_unknown_code(), this omits the update of an extension, because released versions must plan alike.
   return action.is<op::Call, op::HiddenCode, op::Unknown>() ? "runs code that may change rows" : "";
 }
 

@@ -37,6 +37,7 @@ bool is_subject_of(const Action& action, const ColumnUser& user) {
 
 bool may_drop_anything(const std::string& statement, const Analysis& analysis) {
   return std::ranges::any_of(analysis.actions, [&](const Action& action) {
+    // This is runs_unknown_code() without an extension's scripts, which drop only their own objects.
     if (action.is<op::Call, op::HiddenCode, op::Unknown>())
       return !is_split_block(statement) && to_lower(statement).contains("drop");
     const bool has_members = action.object.kind == ObjectKind::kSchema || action.object.kind == ObjectKind::kExtension;

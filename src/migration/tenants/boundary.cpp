@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/escaping.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/source/order.h"
 #include "migration/source/shared_marker.h"
 #include "migration/source/step_identity.h"
@@ -57,7 +58,7 @@ std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& step) {
     const Analysis& analysis = step.analyses[i];
     for (const Action& action : analysis.actions) {
       if (sets(action, "search_path") || action.is<op::ResetAll>()) path_setting = &statement;
-      may_have_any_ |= action.is<op::Call, op::HiddenCode, op::Unknown>() && !is_split_block(statement.text);
+      may_have_any_ |= runs_unknown_code(action) && !is_split_block(statement.text);
       may_have_implicit_ |=
           action.is<op::Create, op::AddColumn, op::AddConstraint, op::AddIdentity, op::RenameConstraint>();
       if (!changes_global_object(action)) continue;

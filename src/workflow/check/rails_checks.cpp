@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "capture/rails.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/schema/replay.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis.h"
@@ -47,7 +48,7 @@ void add_table_changes(const migration::Migration& one, std::vector<TableChange>
 std::map<std::string, std::map<std::string, bool>> columns_after(const std::vector<TableChange>& changes) {
   std::map<std::string, std::map<std::string, bool>> tables;
   for (const auto& [action, table, file, is_certain] : changes) {
-    if (action.cascade || action.is<op::HiddenCode, op::Call, op::Unknown>()) tables.clear();
+    if (action.cascade || runs_unknown_code(action)) tables.clear();
     if (!is_certain || (action.is<op::Drop, op::RenameObject, op::SetSchema>() && action.on.name.empty())) {
       tables.erase(table);
     } else if (action.is<op::AddColumn, op::DropColumn, op::RenameColumn>()) {

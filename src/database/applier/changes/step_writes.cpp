@@ -6,6 +6,7 @@
 #include "applier/statements.h"
 #include "base/text.h"
 #include "db/quote.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/sql/generated/child_fill.h"
 #include "migration/sql/generated/split_output.h"
 
@@ -19,6 +20,11 @@ constexpr std::size_t kSearchedBytesMax = 256 << 10;  // what the rest changes i
 // The statement that the batches of a backfill of `split` add up to.
 std::string whole_update(const migration::Backfill& backfill) {
   return "UPDATE " + backfill.table + " SET " + backfill.set + " WHERE " + backfill.where;
+}
+
+// Any query can call a function that writes. The rows of a materialized view are derived, so REFRESH has none to keep.
+bool may_change_kept_rows(const migration::Action& action) {
+  return may_read_rows(action) && !action.is<op::Refresh>();
 }
 
 class WriteReader {
@@ -53,8 +59,8 @@ class WriteReader {
 
  private:
   void read(const migration::Action& action) {
-    const bool is_code = action.is<op::Call, op::HiddenCode, op::Unknown, op::UpdateExtension>();
-    const bool is_query = is_code || action.is<op::Write, op::Select, op::AsQuery, op::ReadInBody>();
+    const bool is_code = runs_unknown_code(action);
+    const bool is_query = may_change_kept_rows(action);
     writes_.runs_code = writes_.runs_code || is_code;
     writes_.runs_queries = writes_.runs_queries || is_query;
     does_more_ = does_more_ || (is_query && !fills_added_columns(action)) ||
@@ -73,7 +79,7 @@ class WriteReader {
   static bool may_name_more(const migration::Action& action, const std::string& text) {
     if (const auto* const insert = action.as<op::Insert>()) return !insert->only_values;
     if (action.is<op::AddColumn, op::AlterColumnType>()) return text.contains('(');
-    return action.is<op::Write, op::Select, op::AsQuery, op::Call, op::HiddenCode, op::Unknown>();
+    return may_change_kept_rows(action);
   }
 
   [[nodiscard]] bool names_own_routine(const std::string& text) const {

@@ -17,6 +17,7 @@ namespace {
 // Nullopt if the action leaves the column's default alone; otherwise as earlier_default().
 std::optional<std::string> default_after(const std::string& statement, const Action& action, const ObjectName& table,
                                          const std::string& column) {
+  // Unlike runs_unknown_code(), this omits a call. Calls beside a table's name are common, and rarely change a default.
   if (action.is<op::HiddenCode, op::Unknown>()) return "";
   if (action.is<op::RenameObject, op::SetSchema>() && related(name_after(action), table)) return "";
   if (!related(action.object, table)) return std::nullopt;

@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/choose/restate.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/linter/ignore.h"
@@ -87,7 +88,7 @@ class KeyDropChooser {
     if (!has_definition && constraint.definition.name != constraint.name) return false;
     if (constraint.kind == ConstraintKind::kUnique && is_referenced(key)) return false;
     const auto may_need_key = [&](const Action& action) {
-      const bool may_fire_action = constraint.cascade && action.is<op::ChangeRows, op::Opaque>() &&
+      const bool may_fire_action = constraint.cascade && (action.is<op::ChangeRows>() || has_unknown_effects(action)) &&
                                    (!action.is<op::Update>() || same_object(action.object, key.parent()));
       const bool may_upsert = constraint.kind == ConstraintKind::kUnique && action.is<op::Insert>() &&
                               same_object(action.object, key.table);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "migration/effects/effects.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/choose/chunks.h"
 #include "migration/rewrite/questions/refusal.h"
 #include "migration/schema/replay.h"
@@ -19,7 +20,8 @@ namespace {
 // What ties a statement to the rest of its file in a way that only a split of the whole file checks; empty if nothing.
 std::string_view tie_of(const Action& action, Dialect dialect) {
   const Prediction its = effects(action, dialect);
-  if (!its || !its->writes.empty() || action.is<op::AsQuery, op::SelectInto, op::Opaque>()) return "may change rows";
+  if (!its || !its->writes.empty() || has_unknown_effects(action) || action.is<op::AsQuery, op::SelectInto>())
+    return "may change rows";
   if (action.is<op::Restrict>()) return "restricts access";
   if (is_temporary(action)) return "creates a temporary object";
   return action.is<op::Set>() && !is_set_local(action) ? "changes a setting" : "";

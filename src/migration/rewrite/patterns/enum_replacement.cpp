@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/replay.h"
@@ -156,7 +157,7 @@ class EnumReader {
       };
       const auto disturbs = [&](const Action& action) {
         // The columns of another enum are independent.
-        return is_its_type(action.object) || (within && action.is<op::Write, op::Opaque, op::Unknown>());
+        return is_its_type(action.object) || (within && (may_change_rows(action) || has_unknown_effects(action)));
       };
       const bool alters_columns = std::ranges::all_of(other.actions, [](const Action& action) {
         return action.is<op::AlterColumnType, op::SetDefault, op::DropDefault>();

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/schema/types.h"
@@ -53,7 +54,8 @@ std::set<const Action*> needless_key_changes(const SplitDraft& draft, const Rest
 }
 
 bool may_need_absent_key(const Action& action) {
-  return action.is<op::Write, op::Truncate, op::Opaque, op::Unknown, op::Rename, op::DropColumn>() || action.cascade;
+  return may_change_rows(action) || has_unknown_effects(action) || action.is<op::Rename, op::DropColumn>() ||
+         action.cascade;
 }
 
 Result<bool> keep_keys(const SplitDraft& draft, Restatement& statements, PatternReport& report) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/choose/column_defaults.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/column_guard.h"
@@ -74,9 +75,9 @@ class NoOpFinder {
 
   [[nodiscard]] bool may_change_any_column(const Analysis& analysis) const {
     const auto may_alter = [](const Action& action) {
-      return attribute_set_by(action) || action.is<op::AddColumn, op::Rename, op::HiddenCode>();
+      return attribute_set_by(action) || runs_unknown_code(action) || action.is<op::AddColumn, op::Rename>();
     };
-    return analysis.actions.front().is<op::Opaque, op::Unknown>() ||
+    return has_unknown_effects(analysis.actions.front()) ||
            (!as_released_ && analysis.is_block && std::ranges::any_of(analysis.actions, may_alter));
   }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/common/messages.h"
@@ -40,7 +41,7 @@ const Action* index_built_on(const ObjectName& table, const Restated& one) {
 // Whether the statement may work only without the old index, or takes that away with a column.
 bool needs_absence(const Dependent& old, const Restated& one) {
   return std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
-    return action.is<op::Opaque, op::Unknown>() || (action.is<op::Write>() && old.is_unique()) ||
+    return has_unknown_effects(action) || (action.is<op::Write>() && old.is_unique()) ||
            (action.is<op::DropColumn, op::AlterColumnType>() && old.uses(action.object, action.part)) ||
            (action.is<op::Drop, op::RenameObject>() && same_object(action.object, old.table));
   });
@@ -182,7 +183,7 @@ bool needs_swap(const Dependent& old, const Restated& create, const Restated& on
   };
   return has_any_name(one.statement.text, {&old.name, 1}, 1) ||
          std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
-           if (action.is<op::Opaque, op::Unknown, op::Set>() || refers_to_it(action) ||
+           if (has_unknown_effects(action) || action.is<op::Set>() || refers_to_it(action) ||
                std::ranges::any_of(parts_of(action), refers_to_it))
              return true;
            if (action.is<op::DropColumn, op::AlterColumnType>())

@@ -10,6 +10,7 @@
 #include <span>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
@@ -59,8 +60,9 @@ class IndexPairs {
   }
 
   static bool may_need_absence(const Analysis& analysis) {
-    return std::ranges::any_of(analysis.actions,
-                               &Action::is<op::Write, op::Truncate, op::Opaque, op::Unknown, op::DropColumn>);
+    return std::ranges::any_of(analysis.actions, [](const Action& action) {
+      return may_change_rows(action) || has_unknown_effects(action) || action.is<op::DropColumn>();
+    });
   }
 
   [[nodiscard]] bool stands_for(const Dependent& made, const Dependent& old) const {

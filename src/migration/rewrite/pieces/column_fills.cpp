@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "migration/effects/effects.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/derived_pieces.h"
@@ -59,7 +60,7 @@ std::string value_after(const UpdateText& update, std::string value, const std::
 }
 
 bool may_change_values(const Action& action, const Action& added) {
-  if (action.is<op::Opaque, op::Unknown>()) return true;
+  if (has_unknown_effects(action)) return true;
   if (!same_object(action.object, added.object)) return false;
   if (action.is<op::Update>()) return columns_of(action).empty() || names_any(action, {&added.part, 1});
   return action.is<op::Insert>() ||

@@ -6,6 +6,7 @@
 
 #include "base/join.h"
 #include "base/text.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
 #include "migration/rewrite/pieces/required_fills.h"
@@ -42,7 +43,7 @@ bool accepts_lock(const FillSite& site) {
 bool shares_values(const FillSite& site) {
   const auto uses_values = [](const Action& other) {
     if (other.is<op::AddConstraint>()) return !other.get<op::Constraint>().null_passes;
-    return other.is<op::Write, op::AsQuery, op::SelectInto, op::AlterColumnType, op::Opaque, op::Unknown>();
+    return may_read_rows(other) || has_unknown_effects(other) || other.is<op::AlterColumnType>();
   };
   for (std::size_t i = 0; i < site.migration.size(); ++i) {
     if (i == site.index || std::ranges::none_of(site.migration[i].actions, uses_values)) continue;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/write/draft_text.h"
 #include "migration/rules/cannot_run/backfill_obstacle.h"
 #include "migration/rules/common/messages.h"
@@ -95,8 +96,8 @@ bool must_commit_with(const SplitDraft& draft, const Piece& change, const Piece&
   return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
     if (action.is<op::Begin>()) return true;
     if (draft.migration.up.no_transaction) return false;
-    return action.is<op::Lock, op::Write, op::Truncate, op::AsQuery, op::SelectInto, op::Select, op::Opaque,
-                     op::Unknown>() ||
+    if (action.is<op::Refresh>() && &other > &change) return false;  // it sees every batch
+    return may_read_rows(action) || may_change_rows(action) || has_unknown_effects(action) || action.is<op::Lock>() ||
            (&other > &change && takes_over_from(action, change.subject()));
   });
 }

@@ -95,6 +95,7 @@ class NarrowReplay {
   [[nodiscard]] bool may_attach(const Analysis& analysis) const {
     const auto is_watched = [&](const ObjectName& object) { return watched_.contains(object.name); };
     const auto may_matter = [&](const Action& action) {
+      // Steps files store a digest of the result, so this list cannot follow has_unknown_effects().
       return is_watched(action.table()) || (action.is<op::View>() && replaces(action)) ||
              action.is<op::Drop, op::RenameObject, op::SetSchema, op::CreateOther, op::AlterOther, op::Opaque>();
     };

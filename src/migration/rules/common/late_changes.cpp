@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/join.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
 #include "migration/source/steps.h"
@@ -38,7 +39,8 @@ class LateChanges {
     if (action.is<op::CreateTable, op::AddColumn>() && !action.if_exists) created_.emplace(table, action.part);
     const auto is_created = [&](const std::string& column) { return created_.contains({table, column}); };
     if (is_created("") || (!columns_of(action).empty() && std::ranges::all_of(columns_of(action), is_created))) return;
-    const std::string_view effect = action.is<op::Call, op::HiddenCode>() ? kLateCodeEffect : late_effect(action);
+    const bool calls_code = runs_unknown_code(action) && !action.is<op::Unknown>();
+    const std::string_view effect = calls_code ? kLateCodeEffect : late_effect(action);
     if (!effect.empty() && effect != effects_) effects_ = effects_.empty() ? effect : kSeveralLateEffects;
     every_row_ = every_row_ || updates_every_row(dialect, action);
   }

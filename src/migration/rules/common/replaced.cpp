@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/stage/transaction.h"
 
 namespace syzygy::migration {
@@ -23,7 +24,7 @@ Given::Given(std::span<const Analysis> migration, bool as_written)
     for (const Action& action : migration[i].actions) {
       privileges_.apply(action);
       if (action.is<op::Drop>() && is_view(action.object.kind)) privileges_.create(action.object);
-      any_gone = any_gone || action.is<op::Drop, op::Rename, op::SetSchema, op::Opaque>();
+      any_gone = any_gone || has_unknown_effects(action) || action.is<op::Drop, op::Rename, op::SetSchema>();
       const bool renames = action.is<op::RenameObject>();
       if (!any_gone || (!renames && !action.is<op::Create>())) continue;
       const ObjectName named = name_after(action);

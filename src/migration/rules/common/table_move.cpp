@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/uses/table_copy.h"
@@ -216,7 +217,7 @@ class TableMoveReader {
   [[nodiscard]] bool disturbs(const Action& action, std::size_t statement) const {
     const bool is_of_child = same_object(action.table(), move_.child);
     const bool is_of_parent = same_object(action.table(), move_.parent);
-    if (action.is<op::Opaque, op::Unknown>()) return statement > index_;
+    if (has_unknown_effects(action)) return statement > index_;
     if (action.is<op::Write, op::Truncate>())
       return is_of_child || is_of_parent || names_object(analyses_[statement], move_.child);
     if (is_of_child) return action.is<op::CreateTrigger>() || (statement > index_ && !action.is<op::Adjust>());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rules/drops/advice.h"
 #include "migration/rules/drops/declarations.h"
 #include "migration/rules/drops/forms.h"
@@ -21,8 +22,8 @@ namespace {
 
 bool may_remove_values(const Action& action) {
   const ObjectKind kind = action.object.kind;
-  return action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::AlterColumnType, op::Call,
-                   op::HiddenCode>() ||
+  return runs_unknown_code(action) ||
+         action.is<op::DropColumn, op::DropOwned, op::ChangeRows, op::Truncate, op::AlterColumnType>() ||
          (action.is<op::RenameObject, op::SetSchema>() &&
           (kind == ObjectKind::kTable || kind == ObjectKind::kSchema)) ||
          (action.is<op::Drop>() && (kind == ObjectKind::kTable || action.cascade));

@@ -22,6 +22,7 @@ void LintForms::begin(std::size_t index, bool is_selected, std::span<const State
   if (!tracer_) return;
   const auto may_drop = [](const Analysis& analysis) {
     return std::ranges::any_of(analysis.actions, [](const Action& action) {
+      // Unlike runs_unknown_code(), this counts only a call, because the tracer can follow the drops of its routine.
       return action.of_rebuild || action.is<op::Drop, op::DropColumn, op::Call>();
     });
   };

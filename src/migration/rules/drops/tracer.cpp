@@ -201,6 +201,7 @@ class ActionTracer final : public Tracer {
     if (action.is<op::AddColumn>()) add_column(action);
     if (action.is<op::DropColumn>()) drop_column(action);
     if (action.is<op::Write, op::Truncate, op::AlterColumnType>() || stores_query(action)) write(action);
+    // Unlike has_unknown_effects(), this omits an extension's scripts, which do not know the application's tables.
     if (action.is<op::Opaque, op::Unknown>()) run_code(action, depth);
     if (action.is<op::DropDefault>() && action.object.kind == ObjectKind::kTable)  // DROP EXPRESSION
       holder(holders_.column(holders_.table(action.object), action.part)).is_generated = false;

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rules/repeatables/questions.h"
 #include "migration/schema/replay.h"
 
@@ -29,8 +30,7 @@ struct OrderedFile {
 
 bool reaches_unnamed_objects(const Action& action) {
   const bool is_for_many = action.object.name.empty() || action.object.kind == ObjectKind::kSchema;
-  return action.is<op::HiddenCode, op::Call, op::Unknown>() || action.cascade ||
-         (action.is<op::Grant, op::Revoke>() && is_for_many);
+  return runs_unknown_code(action) || action.cascade || (action.is<op::Grant, op::Revoke>() && is_for_many);
 }
 
 OrderedFile read_ordered(Dialect dialect, const Migration& migration) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/join.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/repeatables/questions.h"
 #include "migration/schema/replay.h"
@@ -103,8 +104,7 @@ class BranchJudge {
   }
 
   void look(const Action& action, const Analysis& analysis, const Site& site, Stage stage) {
-    if (action.is<op::Call, op::HiddenCode, op::Unknown>() && !is_split_block(site.statement.text))
-      opaque_.insert(site.migration);
+    if (runs_unknown_code(action) && !is_split_block(site.statement.text)) opaque_.insert(site.migration);
     if (action.is<op::DropColumn, op::RenameColumn>()) column_changes_.push_back(action);
     has_renames_ = has_renames_ || action.is<op::RenameObject>();
     const bool may_be_skipped = analysis.is_block && !is_split_block(site.statement.text);

@@ -11,6 +11,7 @@ namespace syzygy::migration {
 namespace {
 
 bool depends_on_existing_rows(const Action& action) {
+  // Unlike may_read_rows(), this omits an INSERT of literal rows, and code that cannot be read and so names no table.
   return action.is<op::Select, op::Call, op::ChangeRows>() || (reads_rows(action) && !action.is<op::View>());
 }
 
