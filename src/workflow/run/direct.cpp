@@ -201,7 +201,8 @@ class DirectRun {
     const bool has_clients = may_have_prepared_statements(config_, migrations_.directory(), *plan);
     RowCountReporter row_counts(context_, migrations_.target());
     const applier::RunSummary summary = applier::apply_steps(
-        target, request, row_counts.added_to(reporting_observer(context_.reporter, plan->plan, has_clients)),
+        target, request,
+        row_counts.added_to(reporting_observer(context_.reporter, plan->plan, migrations_.directory(), has_clients)),
         context_.quit);
     Ended ended = end_of_direct_run(context_, migrations_, *plan, summary);
     if (ended.exit_code != kExitOk) return ended;

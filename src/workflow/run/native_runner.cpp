@@ -226,7 +226,7 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   const applier::RunRequest request = run_request(round, plan, token, from_step);
   ran_prefix_ = from_step + steps_.size() > plan.steps.size();
 
-  applier::RunObserver observer = reporting_observer(context_.reporter, plan, has_clients_);
+  applier::RunObserver observer = reporting_observer(context_.reporter, plan, migrations_.directory(), has_clients_);
   observer.on_step = [&](std::size_t index) {
     session_->progress(to_proto(plan.steps[index].id.value, index, applier::Progress{}));
   };

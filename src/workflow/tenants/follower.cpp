@@ -6,6 +6,7 @@
 
 #include "applier/compare.h"
 #include "base/kill_point.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/source/step_identity.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/split_output.h"
@@ -100,8 +101,8 @@ bool lacks_pre_deploy_step(const history::Snapshot& lead, const history::Snapsho
 bool may_run_routines(const migration::PlannedStep& step) {
   namespace op = migration::op;
   const auto runs_code = [](const migration::Action& action) {
-    return action.is<op::Opaque, op::Unknown, op::Query, op::Truncate, op::Maintenance, op::Reindex,
-                     op::ValidateConstraint, op::AlterColumnType, op::Attach>();
+    return has_unknown_effects(action) || action.is<op::Query, op::Truncate, op::Maintenance, op::Reindex,
+                                                    op::ValidateConstraint, op::AlterColumnType, op::Attach>();
   };
   const auto is_routine = [](const migration::ObjectName& name) {
     return name.kind == migration::ObjectKind::kFunction && !migration::volatility_of(name.name) &&
@@ -231,7 +232,7 @@ Attempt<Follower::Turn> Follower::apply(Visit& visit, Migrations& migrations, co
   run.who = pass_.run != nullptr ? pass_.run->who : actor_of(context.config);
   const applier::RunRequest request =
       direct_request(context.config, std::move(run), planned.directory, plan, claim.snapshot);
-  applier::RunObserver observer = reporting_observer(context.reporter, plan.plan, false);
+  applier::RunObserver observer = reporting_observer(context.reporter, plan.plan, {}, false);
   observer.on_applied = [](const migration::PlannedStep&, std::optional<Duration>) {};  // a pass has one line for all
   observer.on_progress = [&, report = observer.on_progress](std::size_t index, const applier::Progress& progress) {
     report(index, progress);

@@ -83,7 +83,8 @@ bool may_have_prepared_statements(const Config& config, std::span<const migratio
   return plan.first_deployment_reason.empty() && address::kind_of(config.database) == address::Kind::kPostgres;
 }
 
-applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan, bool has_clients) {
+applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan,
+                                        std::span<const migration::Migration> directory, bool has_clients) {
   applier::RunObserver observer;
   observer.on_progress = [&reporter, &plan](std::size_t index, const applier::Progress& progress) {
     report_progress(reporter, plan.steps[index].id.value, progress);
@@ -92,12 +93,14 @@ applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan, bo
     reporter.warn("lost the database connection during " + plan.steps[index].id.value + " (" + error.message +
                   "); checking whether the step was committed");
   };
-  observer.on_applied = [&reporter, has_clients](const migration::PlannedStep& step, std::optional<Duration> took) {
+  observer.on_applied = [&reporter, directory, has_clients](const migration::PlannedStep& step,
+                                                            std::optional<Duration> took) {
     const bool background = step.backfill && step.backfill->background;
     const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
     reporter.info(fmt::format("{} {} ({})", done, whole_name(step),
                               took ? duration_text(*took) : "confirmed after reconnecting"));
-    if (const std::string advice = has_clients ? reconnect_text(step) : ""; !advice.empty()) reporter.warn(advice);
+    if (const std::string advice = has_clients ? reconnect_text(directory, step) : ""; !advice.empty())
+      reporter.warn(advice);
   };
   return observer;
 }

@@ -25,7 +25,8 @@ bool may_have_prepared_statements(const Config& config, std::span<const migratio
 
 // Reports progress, lost connections and applied steps. The arguments must outlive the observer. With
 // `has_clients`, it also says what to reconnect after a step that changes a type.
-applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan, bool has_clients);
+applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan,
+                                        std::span<const migration::Migration> directory, bool has_clients);
 
 std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable);
 std::string partly_applied_text(const std::string& step);
