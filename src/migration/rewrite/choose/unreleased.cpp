@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/piece.h"
 #include "migration/rewrite/schedule/bridged_tables.h"
 #include "migration/rules/common/messages.h"
@@ -11,7 +12,6 @@
 #include "migration/source/checkpoints.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/text/keywords.h"
-#include "migration/sql/uses/references.h"
 #include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
@@ -54,7 +54,7 @@ void note_early_fills(const std::string& statement, const Analysis& analysis, co
   for (const std::string& column : columns_of(update)) {
     const std::size_t added = unreleased.distance_to(table, column);
     const bool has_default = added > 0 && !unreleased.is_null(table, column);
-    if (has_default || columns_set_by(Dialect::kPostgres, late, table.name).contains(column)) continue;
+    if (has_default || columns_assigned(Dialect::kPostgres, late, table.name).contains(column)) continue;
     // Otherwise a trigger may fill it until after the deployment.
     const bool is_only_source = added > 0 && !late.contains(column);
     unreleased.fills.add({table, column, statement, std::max(distance, added), is_only_source}, update, before);
@@ -92,7 +92,7 @@ void Unreleased::follow(const std::string& statement, const Analysis& analysis, 
   for (const Action& action : analysis.actions) {
     const std::size_t distance = distance_to(action.table());
     follow_values(action, *this);
-    if (action.is<op::Opaque, op::Unknown>()) additions.clear();
+    if (has_unknown_effects(action)) additions.clear();
     if (action.is<op::RenameObject>() && distance > 0 && !was_known(before, name_after(action)))
       additions[apart_key(name_after(action), "")] = {new_name_of(action), distance};
     if (action.is<op::RenameObject>() && distance == 0) additions.erase(apart_key(name_after(action), ""));

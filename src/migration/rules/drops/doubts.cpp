@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "migration/rules/drops/programs.h"
-#include "migration/sql/uses/trigger_text.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration::drop_rule {
 namespace {
@@ -141,8 +141,12 @@ bool Judge::writes_into(const Trigger& trigger, HolderId id) const {
   return std::ranges::any_of(trigger.flows, [&](const Flow& flow) {
     if (flow.kind == Kind::kDelete || holder(flow.target).table != written.table) return false;
     if (written.table == id || flow.target == id) return true;
+    const auto may_set_it = [&](const WriteTarget& target) {
+      return target.table.name == holder(written.table).name.name &&
+             (target.inserts_by_position || target.names(written.column));
+    };
     return flow.target == written.table &&
-           may_insert_column(trigger.code, holder(written.table).name.name, written.column);
+           std::ranges::any_of(write_targets(Dialect::kPostgres, trigger.code), may_set_it);
   });
 }
 

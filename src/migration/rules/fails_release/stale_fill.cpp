@@ -5,7 +5,6 @@
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/sql/text/keywords.h"
-#include "migration/sql/uses/references.h"
 #include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
@@ -15,7 +14,7 @@ namespace {
 bool is_kept_current(const ObjectName& table, const std::string& column, const Subject& subject) {
   return subject.any_nearby([&](const Action& action, const Statement& statement) {
     const auto sets_it = [&](const auto& body) {
-      return columns_set_by(subject.dialect, body, table.name).contains(column);
+      return columns_assigned(subject.dialect, body, table.name).contains(column);
     };
     return is_trigger_function(action) && std::ranges::any_of(string_values(subject.dialect, statement.text), sets_it);
   });

@@ -36,10 +36,9 @@ std::string why_not_in_batches(const BatchedStatement& statement, const BatchedT
 // A trigger that updates its own table may do so in the rows of a later batch, as a counter in a parent row does.
 std::string why_not_with_trigger(Dialect dialect, const BatchedStatement& statement,
                                  const BatchedTable::Trigger& trigger) {
-  const SqlReferences references = references_of(dialect, trigger.code);
-  if (std::ranges::find(references.changed, statement.table.name, &ObjectName::name) == references.changed.end())
-    return "";
-  for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
+  const auto is_own = [&](const WriteTarget& target) { return target.table.name == statement.table.name; };
+  if (std::ranges::none_of(write_targets(dialect, trigger.code), is_own)) return "";
+  for (const std::string& column : columns_assigned(dialect, trigger.code, statement.table.name)) {
     if (!statement.references.words.contains(column) && !statement.references.all_columns) continue;
     return "it uses column " + column + ", which the trigger " + trigger.name +
            " may change in other rows, so each batch would see the changes of the earlier ones. Remove the marker, or "
@@ -66,7 +65,7 @@ std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect,
   std::map<std::string, std::string> set_by;
   for (const std::string& column : statement.assigned) set_by.emplace(column, "it");
   for (const BatchedTable::Trigger& trigger : table.triggers) {
-    for (const std::string& column : columns_set_by(dialect, trigger.code, statement.table.name)) {
+    for (const std::string& column : columns_assigned(dialect, trigger.code, statement.table.name)) {
       set_by.emplace(column, "the trigger " + trigger.name);
     }
   }

@@ -95,7 +95,7 @@ std::expected<BatchedStatement, std::string> read_batched(Dialect dialect, std::
   auto read = read_batched_target(tokens, statement, batched);
   if (read) read = read_batched_clauses(tokens, statement, batched);
   if (!read) return NotBatched(read.error());
-  batched.assigned = columns_set_by(dialect, statement, batched.table.name);
+  batched.assigned = columns_assigned(dialect, statement, batched.table.name);
   batched.references = references_of(dialect, statement);
   const SqlReferences& references = batched.references;
   if (std::ranges::find(references.read, batched.table) != references.read.end()) {

@@ -1,6 +1,7 @@
 #include "migration/sql/graph/code.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "migration/sql/builtins.h"
@@ -10,34 +11,29 @@
 namespace syzygy::migration::graph {
 namespace {
 
-constexpr RowChanges kAnyRowChange{true, true, true};
-
-// The table of the INSERT, UPDATE, DELETE or similar that begins at token `i`, and what happens to its rows.
-std::pair<std::string, RowChanges> change_at(const TokenList& tokens, std::size_t i) {
-  RowChanges how;
-  if (tokens.is_any(i, {"INSERT", "COPY"})) {
-    how.inserts = true;
-  } else if (tokens.is_any(i, {"UPDATE"})) {
-    how.updates = true;
-  } else if (tokens.is_any(i, {"DELETE", "TRUNCATE"})) {
-    how.deletes = true;
-  } else if (tokens.is_any(i, {"MERGE", "REPLACE"}) && tokens[i + 1].is("INTO")) {
-    how = kAnyRowChange;
-    ++i;
-  } else if (tokens[i].is("REFRESH") && tokens[i + 1].is("MATERIALIZED")) {
-    how = kAnyRowChange;
-    i += 2;
-  } else {
-    return {};
+// Regions with different versions must compute equal plans. So a plan sees only those columns of a write that released
+// versions see, and the table that they misread. `previous` is the last earlier target that may update.
+void add_as_released(const WriteTarget& target, const WriteTarget* previous, const TokenList& tokens, Writes& writes) {
+  using Form = WriteTarget::Form;
+  const RowChanges how{target.inserts, target.updates, target.deletes};
+  std::span<const std::string> assigned = target.assigned;
+  switch (target.form) {
+    case Form::kStatement:
+      writes.tables.emplace_back(target.table.name, how);
+      break;
+    case Form::kConflictBranch:
+      assigned = {};
+      break;
+    case Form::kMergeBranch:  // the next word counts as a table, and a second UPDATE lacks its first column
+      if (tokens.is_name(target.token + 1)) writes.tables.emplace_back(tokens.name(target.token + 1), how);
+      if (previous != nullptr && previous->form == Form::kMergeBranch && !assigned.empty())
+        assigned = assigned.subspan(1);
+      break;
+    case Form::kTriggerRow:  // INTO NEW.a, NEW.b lacks b
+      assigned = assigned.first(1);
+      break;
   }
-  if (tokens.is_any(i - 1, {"FOR", "KEY", "ON", "DO"})) return {};  // FOR UPDATE, ON DELETE, DO UPDATE
-  if (tokens[++i].is("OR")) {                                       // SQLite's OR REPLACE
-    how = kAnyRowChange;
-    i += 2;
-  }
-  while (tokens.is_any(i, {"INTO", "FROM", "TABLE", "ONLY", "CONCURRENTLY"})) ++i;
-  if (!tokens.is_name(i)) return {};
-  return {tokens.qualified_name(i).name, how};
+  writes.assigned.insert(assigned.begin(), assigned.end());
 }
 
 bool is_bare_name(const TokenList& tokens, std::size_t i) {
@@ -121,14 +117,14 @@ bool reads_whole_row(Dialect dialect, std::string_view code, const SqlReferences
 
 Writes writes_of(Dialect dialect, std::string_view code) {
   Writes writes;
-  writes.assigned = columns_set_by(dialect, code, "");  // by assignment to NEW
   const TokenList tokens(dialect, code);
+  const WriteTarget* previous = nullptr;
+  for (const WriteTarget& target : write_targets(dialect, code)) {
+    add_as_released(target, previous, tokens, writes);
+    if (target.updates) previous = &target;
+  }
   bool upserts = false;
   for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (auto [table, how] = change_at(tokens, i); !table.empty()) {
-      if (how.updates) writes.assigned.merge(columns_set_by(dialect, code, table));
-      writes.tables.emplace_back(table, how);
-    }
     upserts = upserts || (tokens[i].is("DO") && tokens[i + 1].is("UPDATE"));
     writes.uses_defaults = writes.uses_defaults || tokens[i].is("DEFAULT");
     writes.has_ddl = writes.has_ddl || tokens.is_any(i, {"ALTER", "CREATE", "DROP"});

@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/text/tokens.h"
-#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
 namespace {
@@ -192,46 +191,9 @@ class ReferenceScanner {
   std::size_t changed_alias_at_ = std::string::npos;
 };
 
-// Adds the columns on the left sides of the SET list that begins at `i`, and returns the index behind that list.
-std::size_t read_set_list(const TokenList& tokens, std::size_t i, std::set<std::string>& columns) {
-  bool left_side = true;
-  for (int depth = 0; i < tokens.size() && depth >= 0 && tokens[i].kind != LexemeKind::kSemicolon; ++i) {
-    depth += tokens.nesting(i);
-    if (depth == 0 && tokens.is_any(i, {"WHERE", "FROM", "RETURNING"}) && !tokens[i - 1].is("DISTINCT")) break;
-    if (depth == 0 && (tokens[i].text == "," || tokens[i].text == "=")) left_side = tokens[i].text == ",";
-    const bool begins_target = tokens[i - 1].is("SET") || tokens[i - 1].text == "," || tokens[i - 1].text == "(";
-    if (left_side && begins_target && tokens.is_name(i)) columns.insert(tokens.name(i));
-  }
-  return i;
-}
-
-// NEW.c := x, NEW.c = x as a statement of its own, or INTO NEW.c.
-bool assigns_to_new(const TokenList& tokens, std::size_t i) {
-  if (!tokens[i].is("NEW") || tokens[i + 1].text != "." || !tokens.is_name(i + 2)) return false;
-  if (tokens.is_any(i - 1, {"INTO", "STRICT"})) return true;
-  const bool begins = tokens[i - 1].text == ";" || tokens.is_any(i - 1, {"BEGIN", "THEN", "ELSE", "LOOP"});
-  return (tokens[i + 3].text == ":" && tokens[i + 4].text == "=") || (begins && tokens[i + 3].text == "=");
-}
-
 }  // namespace
 
 SqlReferences references_of(Dialect dialect, std::string_view sql) { return ReferenceScanner(dialect, sql).scan(); }
-
-std::set<std::string> columns_set_by(Dialect dialect, std::string_view sql, std::string_view table) {
-  const TokenList tokens(dialect, sql);
-  std::set<std::string> columns;
-  for (std::size_t i = 0; i < tokens.size(); ++i) {
-    if (dialect == Dialect::kPostgres && assigns_to_new(tokens, i)) columns.insert(tokens.name(i + 2));
-    if (!tokens[i].is("UPDATE")) continue;
-    std::size_t at = i + (tokens[i + 1].is("OR") ? 3 : tokens[i + 1].is("ONLY") ? 2 : 1);
-    if (!tokens.is_name(at) || tokens.qualified_name(at).name != table) continue;
-    // At most "* AS alias" lies between the table and SET.
-    const std::size_t last = at + 4;
-    while (at < last && !tokens[at].is("SET")) ++at;
-    if (tokens[at].is("SET")) i = read_set_list(tokens, at + 1, columns) - 1;
-  }
-  return columns;
-}
 
 bool same_tokens(Dialect dialect, std::string_view one, std::string_view other) {
   const TokenList left(dialect, one);

@@ -1,9 +1,12 @@
 #include "migration/sql/uses/trigger_text.h"
 
+#include <algorithm>
 #include <cstddef>
-#include <functional>
+#include <vector>
 
 #include "migration/sql/text/tokens.h"
+#include "migration/sql/uses/references.h"
+#include "migration/sql/uses/write_targets.h"
 
 namespace syzygy::migration {
 namespace {
@@ -19,22 +22,47 @@ bool holds_in_code(std::string_view code, const TokenTest& test) {
   return false;
 }
 
-// `i` follows the table of an INSERT.
-bool inserts_into(const TokenList& tokens, std::size_t i, const std::string& column) {
-  for (; (tokens[i].text == "(" || tokens[i].text == ",") && tokens.is_name(i + 1); i += 2) {
-    if (tokens.name(i + 1) == column) return true;
+// The table's name and its aliases.
+std::set<std::string> qualifiers_of(const TokenList& tokens, const std::string& table) {
+  std::set<std::string> qualifiers{table};
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    const std::size_t alias = i + (tokens[i + 1].is("AS") ? 2 : 1);
+    if (tokens.is_name(i) && tokens.name(i) == table && tokens.is_name(alias)) qualifiers.insert(tokens.name(alias));
   }
-  return false;
+  return qualifiers;
 }
 
-// `i` follows the table of an UPDATE.
-bool assigns_to(const TokenList& tokens, std::size_t i, const std::string& column) {
-  for (int depth = 0; i < tokens.size() && tokens[i].kind != LexemeKind::kSemicolon && depth >= 0; ++i) {
-    depth += tokens.nesting(i);
-    const bool is_target = depth == 0 && (tokens[i - 1].is("SET") || tokens[i - 1].text == ",");
-    if (is_target && tokens.is_name(i) && tokens.name(i) == column && tokens[i + 1].text == "=") return true;
+// As opposed to a function, a qualifier, an alias, a type or a variable that is set.
+bool is_bare_column(const TokenList& tokens, std::size_t i) {
+  const std::string_view next = tokens[i + 1].text;
+  const bool is_set = (next == ":" && tokens[i + 2].text == "=") || tokens.is_any(i - 1, {"INTO", "STRICT"});
+  return next != "(" && next != "." && !is_set && tokens[i - 1].text != ":" && !tokens[i - 1].is("AS");
+}
+
+bool statement_may_read(std::string_view statement, const std::string& table, const std::string& column,
+                        const std::function<bool(const ObjectName&)>& has_column) {
+  std::vector<ObjectName> relations = references_of(Dialect::kPostgres, statement).read;
+  std::ptrdiff_t bare_uses = 0;
+  for (const WriteTarget& target : write_targets(Dialect::kPostgres, statement)) {
+    // The values of a plain INSERT cannot refer to its table.
+    if (target.updates || target.deletes) relations.push_back(target.table);
+    if (target.form != WriteTarget::Form::kTriggerRow && target.names(column)) --bare_uses;
   }
-  return false;
+  if (std::ranges::count(relations, table, &ObjectName::name) == 0) return false;
+  const TokenList tokens(Dialect::kPostgres, statement);
+  const std::set<std::string> qualifiers = qualifiers_of(tokens, table);
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (!tokens.is_name(i) || tokens.name(i) != column) continue;
+    if (tokens[i - 1].text != ".") {
+      bare_uses += static_cast<int>(is_bare_column(tokens, i));
+    } else if (tokens.is_name(i - 2) && qualifiers.contains(tokens.name(i - 2))) {
+      return true;
+    }
+  }
+  const auto is_other_owner = [&](const ObjectName& relation) {
+    return relation.name != table && has_column(relation);
+  };
+  return bare_uses > 0 && std::ranges::none_of(relations, is_other_owner);
 }
 
 }  // namespace
@@ -56,20 +84,26 @@ bool can_raise(std::string_view body) {
   });
 }
 
-bool writes_column(std::string_view body, const std::string& table, const std::string& column) {
-  return holds_in_code(body, [&](const TokenList& tokens, std::size_t i) {
-    const bool inserts = tokens[i - 2].is("INSERT") && tokens[i - 1].is("INTO");
-    if (!inserts && !tokens[i - 1].is("UPDATE")) return false;
-    if (!tokens.is_name(i) || tokens.qualified_name(i).name != table) return false;
-    return inserts ? inserts_into(tokens, i + 1, column) : assigns_to(tokens, i + 1, column);
-  });
+bool may_read_column(std::string_view body, const std::string& table, const std::string& column,
+                     const std::function<bool(const ObjectName&)>& has_column) {
+  const TokenList tokens(Dialect::kPostgres, body);
+  std::size_t begin = 0;
+  for (std::size_t i = 0; i <= tokens.size(); ++i) {
+    if (i < tokens.size() && tokens[i].kind != LexemeKind::kSemicolon) continue;
+    const std::size_t end = i < tokens.size() ? tokens[i].offset : body.size();
+    if (statement_may_read(body.substr(begin, end - begin), table, column, has_column)) return true;
+    begin = end;
+  }
+  return false;
 }
 
-bool may_insert_column(std::string_view body, const std::string& table, const std::string& column) {
-  return holds_in_code(body, [&](const TokenList& tokens, std::size_t i) {
-    if (!tokens[i - 1].is("INTO") || !tokens.is_name(i) || tokens.qualified_name(i).name != table) return false;
-    return tokens[i + 1].text != "(" || inserts_into(tokens, i + 1, column) || assigns_to(tokens, i + 1, column);
-  });
+std::set<std::string> names_called_in(std::string_view body) {
+  std::set<std::string> names;
+  const TokenList tokens(Dialect::kPostgres, body);
+  for (std::size_t i = 1; i < tokens.size(); ++i) {
+    if (tokens[i].kind == LexemeKind::kOpen && tokens.is_name(i - 1)) names.insert(tokens.name(i - 1));
+  }
+  return names;
 }
 
 }  // namespace syzygy::migration

@@ -2,8 +2,12 @@
 // bytes.
 #pragma once
 
+#include <functional>
+#include <set>
 #include <string>
 #include <string_view>
+
+#include "migration/sql/object_name.h"
 
 namespace syzygy::migration {
 
@@ -13,9 +17,12 @@ bool uses_row_field(std::string_view body, const std::string& field);
 // Whether the function has an ASSERT, or a RAISE at the level EXCEPTION that does not just pass on an error.
 bool can_raise(std::string_view body);
 
-// Whether the function has an INSERT or UPDATE of a table with that name, of which the column is a target.
-bool writes_column(std::string_view body, const std::string& table, const std::string& column);
-// Whether it has an INSERT or MERGE into such a table that sets the column, or that lists no columns.
-bool may_insert_column(std::string_view body, const std::string& table, const std::string& column);
+// Whether a statement of the function may read the column of a table with that name. `has_column` says whether another
+// relation has such a column, to which a name without a qualifier then belongs.
+bool may_read_column(std::string_view body, const std::string& table, const std::string& column,
+                     const std::function<bool(const ObjectName&)>& has_column);
+
+// The names that a parenthesis follows, which include those of the routines that the function calls.
+std::set<std::string> names_called_in(std::string_view body);
 
 }  // namespace syzygy::migration
