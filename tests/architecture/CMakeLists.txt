@@ -20,3 +20,6 @@ set_tests_properties(parser_patches_test PROPERTIES TIMEOUT 60 LABELS unit)
 
 add_test(NAME nested_try_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/nested_try_test.py)
 set_tests_properties(nested_try_test PROPERTIES TIMEOUT 60 LABELS unit)
+
+add_test(NAME operation_lists_test COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/operation_lists_test.py)
+set_tests_properties(operation_lists_test PROPERTIES TIMEOUT 60 LABELS unit)

@@ -16,7 +16,7 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   # Rewrite: the steps that recipes share
   pieces/bridge_pieces.cpp pieces/column_fills.cpp pieces/column_pieces.cpp pieces/constant_fills.cpp pieces/constraint_pieces.cpp
   pieces/derived_pieces.cpp pieces/follower_pieces.cpp pieces/moved_pieces.cpp
-  pieces/both_stages.cpp pieces/lookup_triggers.cpp pieces/required_fills.cpp
+  pieces/both_stages.cpp pieces/lookup_triggers.cpp pieces/required_fills.cpp pieces/rerun_safety.cpp
   # Rewrite: the SQL of those steps
   sql/action_undo.cpp sql/bridge.cpp sql/conversion.cpp sql/deparse.cpp sql/move.cpp sql/preconditions.cpp sql/reverse_expressions.cpp
   sql/swap.cpp sql/table_bridge.cpp

@@ -1,14 +1,14 @@
 #include "migration/rewrite/pieces/both_stages.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
+#include "migration/rewrite/pieces/rerun_safety.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rewrite/sql/conversion.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/text/keywords.h"
-#include "migration/sql/uses/own_conditions.h"
 #include "migration/sql/uses/references.h"
 
 namespace syzygy::migration::recipes {
@@ -46,22 +46,9 @@ Fix correlated_count_fix() {
   return edit_fix("to let --stage both keep a count exact, count with a subquery in SET, without FROM or WHERE");
 }
 
-// As in SET n = map.new FROM map WHERE n = map.old, where one row's result may be another's input.
-bool maps_own_values(const std::string& statement, const UpdateText& update) {
-  if (!update.condition_reads_assigned || !migration::begins_with(Dialect::kPostgres, update.tail, {"FROM"}))
-    return false;
-  // A test that the row lacks its new value is the only one that is known to be harmless.
-  const bool skips_finished = find_keyword(Dialect::kPostgres, update.condition, "DISTINCT") != std::string::npos ||
-                              update.condition.contains("<>") || update.condition.contains("!=");
-  return std::ranges::any_of(update.assignments, [&](const UpdateText::Assignment& assignment) {
-    const bool is_literal = names_in(Dialect::kPostgres, assignment.value).empty();
-    return !is_literal && (!skips_finished || !equated_columns(statement, assignment.column).empty());
-  });
-}
-
 // Whether the action changes values or rows that the statement uses.
 bool feeds(const Action& action, const std::string& statement) {
-  if (action.is<op::Call, op::HiddenCode, op::Unknown>()) return true;
+  if (runs_unknown_code(action)) return true;
   if (!action.is<op::Write, op::Truncate>() || !has_any_name(statement, {&action.object.name, 1}, 1)) return false;
   if (!action.is<op::Update>() || columns_of(action).empty()) return true;
   return has_any_name(statement, columns_of(action), 1) || references_of(Dialect::kPostgres, statement).whole_rows;
@@ -79,16 +66,6 @@ bool is_entangled_with(const Context& context, std::size_t other) {
     const bool uses_rows = action.is<op::Write, op::AsQuery, op::SelectInto>();
     return feeds(action, context.statement) || (uses_rows && feeds(change, context.statements[other].text));
   });
-}
-
-// As in depth = (SELECT parent.depth + 1 FROM ...), or snapshot = to_jsonb(t).
-bool reads_own_result(const Action& change, const UpdateText& update, const SqlReferences& references) {
-  const bool reads_own_table = std::ranges::count(references.read, change.object.name, &ObjectName::name) > 0;
-  const auto names_assigned = [&](const UpdateText::Assignment& assignment) {
-    return has_any_name(assignment.value, columns_of(change));
-  };
-  return !references.changed_row.empty() ||
-         (reads_own_table && std::ranges::any_of(update.assignments, names_assigned));
 }
 
 bool generates_values(const std::string& function) {
@@ -118,10 +95,8 @@ std::optional<RerunObstacle> obstacle_in_values(const Context& context, const Ac
     return RerunObstacle{"split cannot tell what a second run would do",
                          edit_fix("write a plain UPDATE that assigns one column at a time, without WITH or RETURNING")};
   }
-  const bool feeds_itself =
-      update && (reads_own_result(change, *update, references) || maps_own_values(context.statement, *update));
-  if (!is_rerunnable(change, update) || feeds_itself)
-    return RerunObstacle{"it reads a column that it assigns, so a second run would build on the first"};
+  if (std::string why = why_not_rerunnable(context.statement, change, update, context.schema); !why.empty())
+    return RerunObstacle{std::move(why)};
   if (!references.unrepeatable.empty() || (update && replaces_generated_values(context, change, *update)))
     return RerunObstacle{"a second run would give another result than the first"};
   if (update && skips_zero_counts(*update))
@@ -153,15 +128,6 @@ std::optional<RerunObstacle> obstacle_to_rerun(const Context& context) {
 }
 
 }  // namespace
-
-bool is_rerunnable(const Action& change, const std::optional<UpdateText>& update) {
-  static constexpr std::array<std::string_view, 9> kIdempotent = {"abs",   "btrim",  "coalesce", "greatest", "least",
-                                                                  "lower", "nullif", "trim",     "upper"};
-  const auto settles = [](const UpdateText::Assignment& assignment) {
-    return !assignment.reads_assigned || std::ranges::count(kIdempotent, assignment.wrapper) > 0;
-  };
-  return change.is<op::Delete>() || (update && std::ranges::all_of(update->assignments, settles));
-}
 
 std::vector<Fix> with_both_stages(const Context& context, std::vector<Fix> answers) {
   // Separate files may be run by another tool, which takes no locks for them.

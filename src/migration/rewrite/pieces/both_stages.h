@@ -1,20 +1,15 @@
 // both_stages.h - the answer --stage both: one UPDATE or DELETE runs before the deployment, and again after it.
 //
 // The second run covers what old code has written in between, and also meets new code's rows. Only the author knows
-// whether that is right; this file refuses what is wrong for any application. schedule/batched_changes.h decides how
-// each run locks its rows. Pure.
+// whether that is right; this file accepts only what is known to be safe to repeat. schedule/batched_changes.h decides
+// how each run locks its rows. Pure.
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "migration/rewrite/context.h"
-#include "migration/sql/editing/update_text.h"
 
 namespace syzygy::migration::recipes {
-
-// Whether a second run cannot build on the values of the first, as n = n + 1 would.
-bool is_rerunnable(const Action& change, const std::optional<UpdateText>& update);
 
 // Adds this answer to those of a question about the current statement, unless it would be refused.
 std::vector<Fix> with_both_stages(const Context& context, std::vector<Fix> answers);

@@ -8,9 +8,9 @@
 
 #include "base/join.h"
 #include "base/text.h"
-#include "migration/rewrite/pieces/both_stages.h"
 #include "migration/rewrite/pieces/bridge_pieces.h"
 #include "migration/rewrite/pieces/column_pieces.h"
+#include "migration/rewrite/pieces/rerun_safety.h"
 #include "migration/rewrite/recipes/recipes.h"
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/common/messages.h"
@@ -207,7 +207,8 @@ Replacement change_rows(const Context& context, const Action& action, const Clas
     return ask_about_cleanup(context, action,
                              "an earlier run would lose what old code then writes to " + input + ", which is dropped");
   }
-  return clean_early(context, action, batches, only_nulls, only_nulls || is_rerunnable(action, update));
+  const bool repeats = only_nulls || why_not_rerunnable(context.statement, action, update, context.schema).empty();
+  return clean_early(context, action, batches, only_nulls, repeats);
 }
 
 }  // namespace

@@ -1,0 +1,148 @@
+#include "migration/rewrite/pieces/rerun_safety.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "migration/effects/operation_traits.h"
+#include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/own_conditions.h"
+#include "migration/sql/uses/references.h"
+#include "migration/sql/uses/second_run.h"
+#include "migration/sql/uses/write_targets.h"
+
+namespace syzygy::migration::recipes {
+namespace {
+
+constexpr const char* kBuildsOnFirstRun = "it reads a column that it assigns, so a second run would build on the first";
+constexpr int kIndirectionDepthMax = 8;  // of views and routines within each other
+
+// What one run changes. Names are without their schemas.
+struct FirstRun {
+  std::set<std::string> tables;                 // its own, and all of those below
+  std::map<std::string, std::string> cascades;  // see deletes_nothing_more()
+  std::set<std::string> written_by_triggers;    // other tables
+  std::set<std::string> derived_columns;        // of its own table, which triggers, keys or expressions set
+};
+
+void add_cascades(const ObjectName& parent, const Action& change, const Schema& schema, FirstRun& run) {
+  for (const auto& [child, key] : schema.foreign_keys_to(parent)) {
+    if (key->on_delete.empty()) continue;
+    if (same_object(child->name, change.object) && key->on_delete != "CASCADE")
+      run.derived_columns.insert(key->columns.begin(), key->columns.end());
+    const bool is_direct = same_object(parent, change.object) && key->columns.size() == 1;
+    const auto [entry, is_first] = run.cascades.try_emplace(child->name.name, is_direct ? key->columns.front() : "");
+    if (!is_first) entry->second.clear();
+    if (run.tables.insert(child->name.name).second) add_cascades(child->name, change, schema, run);
+  }
+}
+
+void add_trigger_writes(const KnownTrigger& trigger, const Action& change, FirstRun& run) {
+  const op::CreateTrigger& events = trigger.definition;
+  const bool fires = change.is<op::Delete>() ? events.fires_on_delete : events.fires_on_update.has_value();
+  if (!fires || !trigger.fires_for_application()) return;
+  run.derived_columns.merge(columns_assigned(Dialect::kPostgres, trigger.code, change.object.name));
+  for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger.code)) {
+    const bool is_own_update = target.table.name == change.object.name && change.is<op::Update>() && !target.inserts;
+    if (target.table.name.empty() || is_own_update) continue;
+    run.written_by_triggers.insert(target.table.name);
+    run.tables.insert(target.table.name);
+  }
+}
+
+FirstRun first_run_of(const Action& change, const Schema& schema) {
+  FirstRun run;
+  run.tables.insert(change.object.name);
+  if (change.is<op::Delete>()) add_cascades(change.object, change, schema, run);
+  run.cascades.erase(change.object.name);
+  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) add_trigger_writes(*trigger, change, run);
+  if (const KnownTable* const table = schema.find_table(change.object)) {
+    for (const auto& [name, column] : table->columns) {
+      if (column.generated && change.is<op::Update>()) run.derived_columns.insert(name);
+    }
+  }
+  return run;
+}
+
+// Whether a view or a routine of the migrations may read one of the changed tables.
+bool hides_changed_table(const ObjectName& object, const FirstRun& run, const Schema& schema, int depth = 0) {
+  const auto leads_to_one = [&](const ObjectName& used) {
+    return (is_relation(used.kind) && run.tables.contains(used.name)) || depth == kIndirectionDepthMax ||
+           hides_changed_table(used, run, schema, depth + 1);
+  };
+  if (object.kind == ObjectKind::kFunction) {
+    const std::vector<Action>* const body = schema.body_of(object);
+    const auto may_read_one = [&](const Action& inner) {
+      return (runs_unknown_code(inner) && !inner.is<op::Call>()) || leads_to_one(inner.object);
+    };
+    return body != nullptr && std::ranges::any_of(*body, may_read_one);
+  }
+  const std::vector<ObjectName>* const read =
+      schema.kind_of(object) == ObjectKind::kView ? schema.read_by(object) : nullptr;
+  return read != nullptr && std::ranges::any_of(*read, leads_to_one);
+}
+
+// Describes an object through which the statement may read what it changes, in a way that its text does not show.
+std::string indirect_reader(const std::string& statement, const FirstRun& run, const Schema& schema) {
+  const std::vector<ObjectName> read = references_of(Dialect::kPostgres, statement).read;
+  const Analysis analysis = analyze_statement(Dialect::kPostgres, statement);
+  for (const ObjectName& name : analysis.names) {
+    const bool is_read = std::ranges::count(read, name.name, &ObjectName::name) > 0;
+    const bool is_written = is_read && run.written_by_triggers.contains(name.name);
+    if (is_written || ((is_read || name.kind == ObjectKind::kFunction) && hides_changed_table(name, run, schema)))
+      return describe(ObjectName{schema.kind_of(name), name.schema, name.name});
+  }
+  return {};
+}
+
+// As in SET n = map.new FROM map WHERE n = map.old, where one row's result may be another's input.
+bool maps_own_values(const std::string& statement, const UpdateText& update) {
+  if (!update.condition_reads_assigned || !migration::begins_with(Dialect::kPostgres, update.tail, {"FROM"}))
+    return false;
+  // A test that the row lacks its new value is the only one that is known to be harmless.
+  const bool skips_finished = find_keyword(Dialect::kPostgres, update.condition, "DISTINCT") != std::string::npos ||
+                              update.condition.contains("<>") || update.condition.contains("!=");
+  return std::ranges::any_of(update.assignments, [&](const UpdateText::Assignment& assignment) {
+    const bool is_literal = names_in(Dialect::kPostgres, assignment.value).empty();
+    return !is_literal && (!skips_finished || !equated_columns(statement, assignment.column).empty());
+  });
+}
+
+bool updates_nothing_more(const std::string& statement, const Action& change, const UpdateText& update,
+                          const FirstRun& run) {
+  static constexpr std::array<std::string_view, 9> kIdempotent = {"abs",   "btrim",  "coalesce", "greatest", "least",
+                                                                  "lower", "nullif", "trim",     "upper"};
+  const std::vector<std::string> derived(run.derived_columns.begin(), run.derived_columns.end());
+  // The second run of an UPDATE with WHERE c IS NULL skips the rows that the first has filled.
+  const auto settles = [&](const UpdateText::Assignment& assignment) {
+    if (assignment.reads_assigned) return std::ranges::count(kIdempotent, assignment.wrapper) > 0;
+    return !update.null_columns.empty() || !has_any_name(assignment.value, derived);
+  };
+  std::set<std::string> changed = run.derived_columns;
+  changed.insert(columns_of(change).begin(), columns_of(change).end());
+  const SqlReferences references = references_of(Dialect::kPostgres, statement);
+  // As in snapshot = to_jsonb(t).
+  const bool reads_whole_rows =
+      !references.changed_row.empty() ||
+      (references.whole_rows && std::ranges::count(references.read, change.object.name, &ObjectName::name) > 0);
+  return std::ranges::all_of(update.assignments, settles) && !reads_whole_rows &&
+         !reads_in_other_rows(statement, changed) && !maps_own_values(statement, update);
+}
+
+}  // namespace
+
+std::string why_not_rerunnable(const std::string& statement, const Action& change,
+                               const std::optional<UpdateText>& update, const Schema& schema) {
+  const FirstRun run = first_run_of(change, schema);
+  if (const std::string reader = indirect_reader(statement, run, schema); !reader.empty())
+    return "it may change the result of " + reader + ", which it uses, so a second run could change further rows";
+  if (!change.is<op::Delete>())
+    return update && updates_nothing_more(statement, change, *update, run) ? "" : kBuildsOnFirstRun;
+  const std::vector<std::string> derived(run.derived_columns.begin(), run.derived_columns.end());
+  if (deletes_nothing_more(statement, run.cascades) && !has_any_name(statement, derived)) return {};
+  return "the rows that it selects depend on rows that it deletes, so a second run could delete further rows";
+}
+
+}  // namespace syzygy::migration::recipes

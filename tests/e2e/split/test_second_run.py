@@ -1,0 +1,84 @@
+"""--stage both is accepted exactly for the statements whose second run changes nothing. The server says which those are."""
+
+import unittest
+
+import psycopg
+
+from ..support.steps import SECOND_FORMAT, SOURCE, STEPS, StepsTest
+
+PRICES = """
+CREATE TABLE prices (id int PRIMARY KEY, product int, cents int, is_old bool NOT NULL DEFAULT false, turn int NOT NULL DEFAULT 0,
+                     gross int GENERATED ALWAYS AS (cents * 2) STORED, parent int REFERENCES prices ON DELETE SET NULL);
+CREATE TABLE offers (id int PRIMARY KEY, price_id int REFERENCES prices ON DELETE CASCADE);
+CREATE VIEW newest AS SELECT max(id) AS id FROM prices GROUP BY product;
+CREATE FUNCTION last_price() RETURNS int LANGUAGE sql STABLE AS 'SELECT max(id) FROM prices';
+CREATE FUNCTION take_turn() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.turn := 1; RETURN NEW; END';
+CREATE TRIGGER take_turn BEFORE UPDATE ON prices FOR EACH ROW EXECUTE FUNCTION take_turn();
+INSERT INTO prices (id, product, cents, parent) SELECT n, n % 3, n * 10, nullif(n - 1, 0) FROM generate_series(1, 12) AS n;
+INSERT INTO offers SELECT n, n FROM generate_series(1, 6) AS n;
+"""
+RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
+SAFE = (
+    "DELETE FROM prices WHERE cents < 30",
+    "DELETE FROM prices WHERE id NOT IN (SELECT min(id) FROM prices GROUP BY product)",
+    "DELETE FROM prices WHERE cents > 50 AND id NOT IN (SELECT max(p.id) FROM prices p GROUP BY p.product)",
+    "DELETE FROM prices a WHERE id <> (SELECT min(id) FROM prices b WHERE b.product = a.product)",
+    "DELETE FROM prices WHERE id NOT IN (SELECT DISTINCT ON (product) id FROM prices ORDER BY product, cents DESC)",
+    "DELETE FROM prices a USING prices b WHERE a.product = b.product AND a.id > b.id",
+    "DELETE FROM prices a WHERE EXISTS (SELECT 1 FROM prices b WHERE b.product = a.product AND b.id > a.id)",
+    f"DELETE FROM prices WHERE id IN (SELECT id FROM ({RANKED}) r WHERE r.n > 1)",
+    f"WITH r AS ({RANKED}) DELETE FROM prices USING r WHERE prices.id = r.id AND n > 1",
+    "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id = prices.id)",
+    "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
+    "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
+)
+UNSAFE = (
+    "DELETE FROM prices WHERE id IN (SELECT max(id) FROM prices GROUP BY product)",
+    "DELETE FROM prices USING (SELECT max(id) AS id FROM prices GROUP BY product) m WHERE prices.id = m.id",
+    "DELETE FROM prices WHERE id IN (SELECT id FROM prices ORDER BY id LIMIT 2)",
+    "DELETE FROM prices WHERE cents > (SELECT avg(cents) FROM prices)",
+    "DELETE FROM prices WHERE id NOT IN (SELECT min(id) FROM prices GROUP BY product HAVING count(*) > 1)",
+    "DELETE FROM prices WHERE id NOT IN (SELECT min(cents) / 10 + 1 FROM prices)",
+    "DELETE FROM prices a WHERE NOT EXISTS (SELECT FROM prices b WHERE b.id = a.id + 1)",
+    "DELETE FROM prices a USING prices b LEFT JOIN prices c ON c.id = b.id + 1 WHERE a.id = b.id AND c.id IS NULL",
+    f"WITH r AS ({RANKED}) DELETE FROM prices USING r WHERE prices.id = r.id AND n = 1",
+    "DELETE FROM prices WHERE id IN (SELECT id FROM newest)",
+    "DELETE FROM prices WHERE id = last_price()",
+    "DELETE FROM prices WHERE id = (SELECT max(price_id) FROM offers)",
+    "DELETE FROM prices WHERE parent IS NULL",
+    "UPDATE prices SET is_old = true WHERE id IN (SELECT min(id) FROM prices WHERE NOT is_old GROUP BY product)",
+    "UPDATE prices a SET is_old = true FROM prices b WHERE b.id = a.parent AND (b.is_old OR b.id = 1)",
+    "UPDATE prices SET cents = 0 WHERE id IN (SELECT id FROM prices ORDER BY turn, id LIMIT 2)",
+    "UPDATE prices SET cents = gross",
+)
+
+
+class SecondRun(StepsTest):
+    settings = SECOND_FORMAT
+
+    def second_run_changes_rows(self, project, statement):
+        with psycopg.connect(project.env["DATABASE_URL"]) as session, session.transaction(force_rollback=True):
+            first, second = [(session.execute(statement), session.execute("TABLE prices ORDER BY id").fetchall())[1] for _ in range(2)]
+        return first != second
+
+    def test_only_what_is_safe_runs_in_both_stages(self):
+        project = self.started(base=PRICES)
+        for statement in SAFE + UNSAFE:
+            with self.subTest(statement):
+                self.assertEqual(self.second_run_changes_rows(project, statement), statement in UNSAFE)
+                (project.root / STEPS).unlink(missing_ok=True)
+                (project.root / SOURCE).write_text(f"{statement};\n")
+                answered = project.run("split", SOURCE, "--stage", "both")
+                self.ends(
+                    0 if statement in SAFE else 65, answered, "runs before the deployment and again" if statement in SAFE else "second run"
+                )
+
+    def test_check_offers_it_only_then(self):
+        project = self.started(base=PRICES)
+        for statement in (SAFE[1], UNSAFE[0]):
+            (project.root / SOURCE).write_text(f"{statement};\n")
+            self.assertEqual("--stage both" in self.ends(65, project.run("check")).out, statement in SAFE)
+
+
+if __name__ == "__main__":
+    unittest.main()
