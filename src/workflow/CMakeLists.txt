@@ -3,7 +3,7 @@
 syzygy_library(syzygy_workflow_portable
   context.cpp exit_codes.cpp failure.cpp no_database.cpp project.cpp
   check/branch_check.cpp check/captured_checks.cpp check/git.cpp check/merged_checks.cpp check/merged_directory.cpp check/problem.cpp
-  check/rails_checks.cpp check/stale_steps.cpp
+  check/rails_checks.cpp check/stale_steps.cpp check/stopping_rules.cpp
   edit/branch_migrations.cpp edit/chosen_fix.cpp edit/obstacles.cpp edit/schema_before.cpp edit/split.cpp edit/split_answers.cpp
   edit/split_drafts.cpp edit/withdraw.cpp
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp

@@ -159,6 +159,22 @@ std::string rendered_findings(const CheckReport& report, std::string_view format
 
 migration::Place place_of(const CheckProblem& problem) { return problem.diagnostic.place.value_or(migration::Place{}); }
 
+std::string stopped_file_text(const workflow::StoppedFile& file) {
+  std::string all;
+  std::string own;
+  for (const workflow::StoppingRule& rule : file.rules) {
+    append_item(all, ", ", rule.id);
+    if (rule.needs_own_answer) append_item(own, ", ", fmt::format("{} (line {})", rule.id, rule.line));
+  }
+  std::string text = fmt::format("{}: note: to run as written, this file needs an answer to each of these rules: {}",
+                                 sanitize_line(file.path), all);
+  if (!file.comment.empty()) {
+    text += "\n  Only if the application is stopped while the file runs, add this comment to the file:\n      " +
+            sanitize_line(file.comment);
+  }
+  return own.empty() ? text : text + "\n  Stopping the application does not answer: " + own;
+}
+
 // ---- text and github
 
 std::string verdict_lines(const CheckReport& report) {
@@ -195,10 +211,19 @@ std::string check_as_lines(const CheckReport& report, std::string_view format, s
     text += format == "github" ? annotation_of(problem, report.directory)
                                : describe(problem.diagnostic, {.columns = columns, .wraps_answers = true}) + "\n\n";
   }
+  for (const workflow::StoppedFile& file : report.stopped) text += stopped_file_text(file) + "\n\n";
   return text + verdict_lines(report);
 }
 
 // ---- json
+
+boost::json::object stopped_file_json(const workflow::StoppedFile& file) {
+  boost::json::array rules;
+  for (const workflow::StoppingRule& rule : file.rules)
+    rules.push_back(
+        boost::json::object{{"rule", rule.id}, {"line", rule.line}, {"needs_own_answer", rule.needs_own_answer}});
+  return {{"file", file.path}, {"rules", std::move(rules)}, {"comment", file.comment}};
+}
 
 std::string check_as_json(const CheckReport& report) {
   namespace json = boost::json;
@@ -242,6 +267,9 @@ std::string check_as_json(const CheckReport& report) {
   if (report.rows) result["rows"] = row_checks_json(*report.rows);
   if (!report.tool_step_order.empty())
     result["tool_step_order"] = json::array(report.tool_step_order.begin(), report.tool_step_order.end());
+  json::array stopped;
+  for (const workflow::StoppedFile& file : report.stopped) stopped.push_back(stopped_file_json(file));
+  if (!stopped.empty()) result["stopping_rules"] = std::move(stopped);
   json::array skipped;
   for (const workflow::SkippedCheck& one : report.skipped)
     skipped.push_back(json::object{{"part", one.part}, {"message", one.message}});
@@ -302,6 +330,8 @@ std::string check_as_markdown(const CheckReport& report) {
     for (const std::string& caveat : caveats(report)) text += "**Note**: " + code_span(caveat) + "\n\n";
     text += "**Rollback** is possible " + rollback_window(report, code_span(report.first_irreversible)) + ".\n\n";
   }
+  for (const workflow::StoppedFile& file : report.stopped | std::views::take(kCommentNotesMax))
+    text += code_block(stopped_file_text(file));
   text += notes_section(quantity(findings.size(), "lint finding"), findings);
   if (report.rows) text += notes_section(row_summary(*report.rows), row_notes(report));
   for (const workflow::SkippedCheck& skipped : report.skipped) text += notes_section("Not checked", {skipped.message});

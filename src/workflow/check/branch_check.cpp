@@ -142,15 +142,15 @@ std::vector<bool> pending_of(const Config& config, const std::vector<migration::
   return pending;
 }
 
-migration::ReleaseVerdict branch_verdict(const Config& config, const std::vector<migration::Migration>& migrations,
-                                         const BranchFiles& files, const CheckOptions& args,
-                                         const std::vector<migration::Migration>& repeatables) {
+migration::VerdictOptions options_for_branch(const Config& config, const std::vector<migration::Migration>& migrations,
+                                             const CheckOptions& args,
+                                             const std::vector<migration::Migration>& repeatables) {
   migration::VerdictOptions options = verdict_options(config);
   options.orm = migration::orm_of_project(config.dir, migrations);
   options.repeatables = repeatables;
   options.program_words = words_of_programs(config, migrations);
   options.splits_branch = config.steps_files && args.base.empty() && !args.names_directory;
-  return project_verdict(migrations, pending_of(config, migrations, files), options);
+  return options;
 }
 
 // Replaces the plan's question about stages with the verdict, which knows whether any stage would help.
@@ -189,14 +189,25 @@ void lint_branch(const std::vector<migration::Migration>& migrations, const std:
   });
 }
 
+// An error that is no objection is one of the project's choice, or one that only the database shows.
+bool fails_strictly(const migration::Finding& finding) {
+  return migration::blocks_table(finding) || finding.severity == migration::Severity::kError;
+}
+
 // Reports the verdict, and lints the branch's migrations. A finding that is also an objection is reported once, as a
 // problem.
-void judge_branch(const Config& config, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
-                  const migration::ReleaseVerdict& verdict, const std::string& format,
+void judge_branch(const Config& config, const std::vector<migration::Migration>& migrations,
+                  const std::vector<bool>& pending, const migration::VerdictOptions& judged, const std::string& format,
                   const migration::LintOptions& options, CheckReport& report) {
+  const migration::ReleaseVerdict verdict = project_verdict(migrations, pending, judged);
   add_problems(verdict, migrations, report.problems);
   report.is_judged = true;
-  lint_branch(migrations, pending_of(config, migrations, files), format, options, report);
+  lint_branch(migrations, pending, format, options, report);
+  std::vector<const migration::Finding*> strict_findings;
+  for (const migration::Finding& finding : report.lint.findings) {
+    if (report.strict && fails_strictly(finding)) strict_findings.push_back(&finding);
+  }
+  report.stopped = stopped_files(migrations, pending, judged, verdict, strict_findings);
   omit_kept_changes(config, migrations, report.lint);
   std::erase_if(report.lint.findings, [&](const migration::Finding& one) {
     return config.keep_dropped.count() > 0 && one.rule == &migration::kDroppedData &&
@@ -204,6 +215,7 @@ void judge_branch(const Config& config, const std::vector<migration::Migration>&
   });
   for (const migration::Objection& one : verdict.objections)
     std::erase_if(report.lint.findings, [&](const migration::Finding& finding) { return repeats(finding, one); });
+  migration::show_in_authors_files(migrations, report.lint);
 }
 
 std::string amendment_note(const migration::Script& up) {
@@ -266,11 +278,6 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
       verdict.first_irreversible = verdict.after.back().path;
   }
   return true;
-}
-
-// An error that is no objection is one of the project's choice, or one that only the database shows.
-bool fails_strictly(const migration::Finding& finding) {
-  return migration::blocks_table(finding) || finding.severity == migration::Severity::kError;
 }
 
 }  // namespace
@@ -351,11 +358,11 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
     std::ranges::copy(conflicts, std::back_inserter(report.problems));
     if (!conflicts.empty()) return report;  // their fixes change the stages
   }
+  const migration::VerdictOptions judged = options_for_branch(config, *migrations, args, options.repeatables);
   if (make_plans(config, *migrations, files, report)) {
-    judge_branch(config, *migrations, files, branch_verdict(config, *migrations, files, args, options.repeatables),
-                 format ? std::string((*format)->name) : "", options, report);
+    judge_branch(config, *migrations, pending, judged, format ? std::string((*format)->name) : "", options, report);
   } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
-    put_verdict_first(branch_verdict(config, *migrations, files, args, options.repeatables), *migrations, report);
+    put_verdict_first(project_verdict(*migrations, pending, judged), *migrations, report);
   }
   std::ranges::move(check_rails_columns(config, report.base, *migrations, pending),
                     std::back_inserter(report.problems));

@@ -11,6 +11,7 @@
 #include "migration/rules/linter/linter.h"
 #include "rows/outcome.h"
 #include "workflow/check/problem.h"
+#include "workflow/check/stopping_rules.h"
 #include "workflow/failure.h"
 
 namespace syzygy::workflow {
@@ -43,6 +44,7 @@ struct CheckReport {
   std::vector<SkippedCheck> skipped;
   bool is_judged = false;                    // false if a problem has stopped the check before the verdict
   std::vector<std::string> tool_step_order;  // how its tool steps tie this release to the previous and the next one
+  std::vector<StoppedFile> stopped;
 };
 
 // Whether a report sums the finding up in one line: a new foreign key or enum value, which old code does not know.

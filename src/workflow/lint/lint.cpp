@@ -196,6 +196,7 @@ Result<Linted> lint_directory(const Context& context, const LintRequest& args, b
   }
   omit_kept_changes(config, directory.migrations, report);
   std::string advice_format = adapt_to_format(directory.format, directory.migrations, selected, report);
+  migration::show_in_authors_files(directory.migrations, report);
   return Linted{scope.directory, std::move(directory), std::move(report), std::move(advice_format)};
 }
 

@@ -7,8 +7,10 @@ namespace {
 void check_create_trigger(const Action& action, const Subject&, Report& report) {
   const bool creates = action.is<op::Create>();
   if (!creates || action.object.kind != ObjectKind::kTrigger) return;
-  report.add("puts " + describe(action.object) + " on " + describe(action.on) +
-             ", which blocks writes briefly and then fires on old code's writes");
+  const std::string change = "puts " + describe(action.object) + " on " + describe(action.on);
+  report.add(change + ", which blocks writes briefly and then fires on old code's writes", "", When::kBeforeDeployment);
+  report.add(change + ", which briefly blocks writes", "Put it in a short, separate migration with a lock_timeout.",
+             When::kAfterDeployment);
 }
 
 }  // namespace
@@ -23,7 +25,7 @@ const Rule kCreateTrigger{
     .triggers = "CREATE TRIGGER, CREATE CONSTRAINT TRIGGER or CREATE OR REPLACE TRIGGER.",
     .why =
         "It takes a SHARE ROW EXCLUSIVE lock, so it waits for running writes and blocks new ones. Afterwards the "
-        "trigger also fires on old code's writes.",
+        "trigger fires on the writes of every release that is running.",
     .safe =
         "Put it in a short, separate migration with a lock_timeout, and make sure that the trigger accepts everything "
         "that old code writes.",

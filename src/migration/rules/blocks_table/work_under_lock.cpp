@@ -96,11 +96,13 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
   const std::string work = loop.empty() ? work_of(action, subject) : loop;
   if (work.empty() || (action.is<op::CreateTable, op::Write>() && is_under_archive_lock(subject))) return;
   const Place since = subject.statements[subject.held_since].place;
-  report.add(work + " while line " + std::to_string(since.line) +
-                 (subject.held == LockMode::kAccessExclusive ? " still blocks reads and writes of "
-                                                             : " still blocks writes to ") +
-                 (subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on),
-             loop.empty() ? "" : safe_form_of_loop(subject.orm));
+  const std::string blocked =
+      (subject.held == LockMode::kAccessExclusive ? " still blocks reads and writes of " : " still blocks writes to ") +
+      std::string(subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on);
+  const auto message = [work, blocked](const std::string& line) { return work + " while " + line + blocked; };
+  report.add({.message = message("line " + std::to_string(since.line)),
+              .safe = loop.empty() ? "" : safe_form_of_loop(subject.orm),
+              .citation = Citation{since, message}});
 }
 
 }  // namespace

@@ -33,6 +33,7 @@ constexpr auto kRewordedFindings = std::to_array<Rewording>({
     {" while blocking writes", " while writes wait"},
     {" while blocking its readers", " while its readers wait"},
     {", which blocks writes briefly and then fires on old code's writes", ": writes wait for it, and then run it"},
+    {", which briefly blocks writes", ": writes wait for it, and then run it"},
     {", so old code's inserts fail", ", so that what old code inserts fails"},
     {": every table that uses the domain is scanned, and old code may violate it",
      ": every table with a column of it is scanned, and old code may not keep it"},

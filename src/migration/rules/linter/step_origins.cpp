@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/escaping.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/schema/names.h"
 #include "migration/sql/analysis/script_analysis.h"
@@ -59,6 +60,14 @@ std::optional<AuthorsStatement> StepOrigins::origin_at(const Migration& step, Pl
 
 void StepOrigins::trace(const Migration& step, Finding& finding) const {
   finding.origin = origin_at(step, finding.place);
+  if (finding.origin && finding.citation) {
+    // A statement that split has added has no line in the author's file.
+    const Place cited = finding.citation->place;
+    const std::optional<AuthorsStatement> written = origin_at(step, cited);
+    const std::string line =
+        written ? std::to_string(written->place.line) : std::to_string(cited.line) + " of " + step.up.path;
+    finding.message = sanitize_line(finding.citation->message("line " + line));
+  }
   for (const Statement& statement : statements_) {
     for (const Comment& comment : statement.comments) {
       const std::optional<Ignore> ignore = read_ignore(comment);

@@ -14,7 +14,8 @@ class StepOrigins {
  public:
   StepOrigins(Dialect dialect, const Migration& original);
 
-  // Sets Finding::origin and Finding::ignored_because. REQUIRES: the finding is in `step`.
+  // Sets Finding::origin and Finding::ignored_because. With an origin, the message then cites the author's lines.
+  // REQUIRES: the finding is in `step`.
   void trace(const Migration& step, Finding& finding) const;
   // The author's statement for the one at that place of the step; nullopt if it is not known.
   [[nodiscard]] std::optional<AuthorsStatement> origin_at(const Migration& step, Place place) const;

@@ -1,6 +1,8 @@
 #include "migration/rules/linter/steps_lint.h"
 
 #include <map>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "migration/rules/linter/step_origins.h"
@@ -72,6 +74,21 @@ LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::
   for (auto& [position, finding] : findings) report.findings.push_back(std::move(finding));
   report.migrations = of_originals.migrations;
   return report;
+}
+
+void show_in_authors_files(const std::vector<Migration>& migrations, LintReport& report) {
+  std::set<std::tuple<std::string, Place, std::string>> shown;
+  for (Finding& finding : std::exchange(report.findings, {})) {
+    if (const std::optional<AuthorsStatement> origin = finding.origin) {
+      finding.file = original_of(migrations.at(finding.migration)).up.path;
+      finding.place = origin->place;
+      finding.line = origin->text.substr(0, origin->text.find('\n'));
+      finding.line_column = origin->place.column;
+      finding.length = finding.line.size();
+      if (!shown.emplace(finding.file, finding.place, finding.message).second) continue;
+    }
+    report.findings.push_back(std::move(finding));
+  }
 }
 
 }  // namespace syzygy::migration

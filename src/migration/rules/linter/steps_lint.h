@@ -16,4 +16,8 @@ namespace syzygy::migration {
 LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::vector<bool>& selected,
                            const LintOptions& options);
 
+// Moves each finding in a step to the author's statement, if that is known, and drops those that then repeat another.
+// Call it last, because the verdict refers to the places in the steps.
+void show_in_authors_files(const std::vector<Migration>& migrations, LintReport& report);
+
 }  // namespace syzygy::migration
