@@ -170,11 +170,10 @@ TEST(Verdict, OrdinaryMigrationsShip) {
             "fax SET NOT NULL"),
            ("DELETE FROM users WHERE fax IS NULL OR users.age IS NULL; ALTER TABLE users ALTER fax SET NOT NULL, ALTER "
             "age SET NOT NULL"),
-           "ALTER TABLE badges DROP CONSTRAINT badges_team_fkey; ALTER TABLE badges DROP team",
            ("ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
             "REFERENCES teams ON DELETE CASCADE"),
            "ALTER TABLE users ALTER score TYPE numeric(8,2)",
-           "ALTER TABLE users DROP fax, DROP level, DROP team",
+           "ALTER TABLE users DROP fax, DROP level",
            "ALTER TABLE users ALTER level DROP DEFAULT; ALTER TABLE users DROP level",
            "ALTER TABLE users DROP email; DROP TABLE badges, users, teams",
            "ALTER TABLE users ALTER fax SET NOT NULL, ADD CHECK (age < 200)",
@@ -230,9 +229,11 @@ TEST(Verdict, AsksWhatOnlyTheAuthorKnows) {
       {"ALTER TABLE users ALTER score TYPE numeric(8,1)", "late-type-change"},
       {"ALTER TABLE users ALTER email TYPE varchar(4) USING email::varchar(4)", "late-type-change"},
       {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey", "late-cascade"},
+      {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey; ALTER TABLE badges DROP team", "late-cascade"},
+      {"ALTER TABLE users DROP team", "dropped-column-blocks-deletes"},
       {"ALTER TABLE badges DROP CONSTRAINT badges_team_fkey, ADD CONSTRAINT badges_team_fkey FOREIGN KEY (team) "
        "REFERENCES teams ON DELETE SET NULL",
-       "late-cascade"},
+       "changed-key-action"},
       {"ALTER TABLE users DROP age; ALTER TABLE users RENAME visits TO age", "late-swap"},
       {"ALTER TABLE users DROP CONSTRAINT users_email_key", "late-unique-drop"},
       {"ALTER TABLE created_elsewhere DROP note", "drop-not-null-column"},

@@ -30,8 +30,6 @@ const Rule kDroppedTableBlocksDeletes{
     .severity = Severity::kWarning,
     .consequence = Consequence::kFailsRelease,
     .ruling = {.question = "Is it certain that new code deletes no row that {object} still refers to?",
-               .instead = kDropKeyEarlier,
-               .split_flags = "",
                .needs_own_answer = true,
                .if_no = "if new code may delete a referenced row",
                .if_yes = "if new code deletes no referenced row, keep the foreign key until the table is dropped"},
