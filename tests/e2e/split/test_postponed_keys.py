@@ -69,6 +69,14 @@ class PostponedKeysTest(SplitFilesTest):
         self.execute("DELETE FROM teams WHERE id = 1")
         self.assertEqual(self.values("team", "tickets"), [None, 2])
 
+    def test_a_reference_that_is_copied_to_a_new_column_cascades_throughout(self):
+        change = "ALTER TABLE tickets ADD owner int;\nUPDATE tickets SET owner = team;\n"
+        self.split(change + "ALTER TABLE tickets ADD FOREIGN KEY (owner) REFERENCES teams ON DELETE CASCADE;\n" + DROP_TEAM, base=CASCADING)
+        self.migrate("--pre-deploy")
+        self.execute("INSERT INTO tickets (id, owner) VALUES (3, 1); DELETE FROM teams WHERE id = 1")
+        self.migrate("--post-deploy")
+        self.assertEqual(self.values("id", "tickets"), [2])
+
     def test_each_of_two_new_keys_has_its_own_answer(self):
         table = "tickets_that_wait_for_an_answer_of_a_team"
         base = f"CREATE TABLE teams (id int PRIMARY KEY); CREATE TABLE {table} (a int, b int);"

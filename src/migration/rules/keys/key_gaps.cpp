@@ -282,7 +282,19 @@ bool is_missing_for_action(const Action& action, const Schema& before, std::size
                            (old.cascade && old.definition.order == 0);
     return old.kind == ConstraintKind::kForeignKey && same_columns && same_parent && on_delete && on_update;
   };
+  // A trigger copies the new column back to one whose key has the same action.
+  const auto acts_through_copy = [&](const auto& named) {
+    const KnownConstraint& old = named.second;
+    if (key->on_delete.empty() || old.on_delete != key->on_delete || !same_object(old.other, action.other))
+      return false;
+    Action drop(op::DropConstraint{}, action.object);
+    drop.part = old.name;
+    const std::vector<LeavingKey> keys = keys_leaving_with(drop, before, dropped_since);
+    return std::ranges::any_of(keys.front().values,
+                               [](const auto& one) { return one.second.kind == OmittedValue::Kind::kComputed; });
+  };
   return std::ranges::none_of(table->constraints, has_acted) &&
+         std::ranges::none_of(table->constraints, acts_through_copy) &&
          (table->dropped_in < dropped_since || std::ranges::none_of(table->dropped, has_acted));
 }
 
