@@ -15,7 +15,7 @@ def passages():
 
 
 def code_below(paths):
-    files = [file for path in paths for file in (ROOT / path, *(ROOT / path).rglob("*")) if file.suffix in (".h", ".cpp")]
+    files = [file for path in paths for file in (ROOT / path, *(ROOT / path).rglob("*")) if file.suffix in (".h", ".cpp", ".py")]
     return re.sub(r"//.*", "", "".join(file.read_text() for file in files))
 
 
