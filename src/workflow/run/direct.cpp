@@ -18,6 +18,7 @@
 #include "workflow/run/filtered_rows.h"
 #include "workflow/run/row_counts.h"
 #include "workflow/run/tool_history.h"
+#include "workflow/tenants/fleet.h"
 #include "workflow/tenants/fleet_target.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/progress.h"
@@ -197,22 +198,31 @@ class DirectRun {
     info.who = (config_.rehearse ? "rehearsal: " : config_.local ? "local: " : "break-glass: ") + claim.who;
     const applier::RunRequest request =
         direct_request(config_, std::move(info), migrations_.directory(), *plan, started.snapshot);
-    FleetTarget target(migrations_.target(), migrations_, request.plan);
+    FleetTarget target(migrations_.target(), migrations_, request);
     const bool has_clients = may_have_prepared_statements(config_, migrations_.directory(), *plan);
     RowCountReporter row_counts(context_, migrations_.target());
-    const applier::RunSummary summary = applier::apply_steps(
-        target, request,
+    const auto summary = target.apply_steps(
         row_counts.added_to(reporting_observer(context_.reporter, plan->plan, migrations_.directory(), has_clients)),
         context_.quit);
-    Ended ended = end_of_direct_run(context_, migrations_, *plan, summary);
+    if (!summary) return end_before_step(summary.error());
+    Ended ended = end_of_direct_run(context_, migrations_, *plan, *summary);
     if (ended.exit_code != kExitOk) return ended;
-    target.finish(request.run, context_.quit, [] { return false; });
+    if (const auto finished = target.finish(context_.quit); !finished)
+      migrations_.fleet()->set_run_failure(finished.error());
     if (config_.local && !plan->steps.empty()) warn_if_unwritten(plan->steps.back());
     ended.message =
         direct_summary(config_, *plan) +
         (config_.local || config_.rehearse
              ? " in " + migrations_.describe()
              : fmt::format(" (fencing token {}); the daemon records this run at the next join", started.token.value));
+    return ended;
+  }
+
+  Ended end_before_step(const TenantsNotReady& tenants) {
+    migrations_.fleet()->set_run_failure(tenants.failure);
+    Ended ended = direct_end(kExitFailed, tenants.failure.error.message);
+    ended.steps_done = tenants.index;
+    ended.by_this_process = tenants.index > 0;
     return ended;
   }
 

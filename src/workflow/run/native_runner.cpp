@@ -22,6 +22,7 @@
 #include "workflow/run/row_counts.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
+#include "workflow/tenants/fleet.h"
 #include "workflow/tenants/fleet_target.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/messages.h"
@@ -236,35 +237,42 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
   GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
   VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
-  FleetTarget fleet(target, migrations_, plan.steps, [&](const migration::PlannedStep& step) {
+  FleetTarget fleet(target, migrations_, request, [&](const migration::PlannedStep& step) {
     return gated.allows(request.run.round, step, stop.token());
   });
   RowCountReporter row_counts(context_, migrations_.target());
-  const applier::RunSummary summary = applier::apply_steps(fleet, request, row_counts.added_to(observer), stop.token());
+  const auto summary = fleet.apply_steps(row_counts.added_to(observer), stop.token());
+  const std::size_t steps_done = summary ? summary->index : summary.error().index;
 
-  const bool between_steps = gated.end() || target.refusal() || fleet.refusal();
-  if (!fenced_ && (between_steps || applier::statements_have_ended(summary.ending)))
+  const bool between_steps = gated.end() || target.refusal() || !summary;
+  if (!fenced_ && (between_steps || applier::statements_have_ended(summary->ending)))
     static_cast<void>(migrations_.target().mark_ended(token, request.run.incarnation));
   if (gated.end()) {
-    applied_.add(std::span(plan.steps).first(summary.index));
+    applied_.add(std::span(plan.steps).first(steps_done));
     return *gated.end();
   }
   const RunPosition at{.plan = plan,
                        .round = request.run.round,
-                       .index = summary.index,
+                       .index = steps_done,
                        .apply_timeout = args_.apply_timeout,
                        .timed_out = stop.timed_out(),
                        .severed = session_->must_stop() == Session::MustStop::kSevered};
   if (target.refusal()) return run_end_of_hold(at, *target.refusal());
-  if (fleet.refusal()) return run_end_of_tenants(at, *fleet.refusal());
-  if (std::holds_alternative<applier::Completed>(summary.ending)) {
-    // The lead has the round's outcome now, so another party may end the round.
-    fleet.finish(request.run, stop.token(),
-                 [&] { return !stop.timed_out() && session_->must_stop() == Session::MustStop::kTokenLost; });
+  if (!summary) {
+    migrations_.fleet()->set_run_failure(summary.error().failure);
+    return run_end_of_tenants(at, summary.error().coded);
+  }
+  if (std::holds_alternative<applier::Completed>(summary->ending)) {
+    const Attempt<void> finished = fleet.finish(stop.token());
+    // The lead has the round's outcome now, so another party may end the round, which stops this pass. The command then
+    // migrates the remaining tenants after the round.
+    const bool is_resumed =
+        stop.token().stop_requested() && !stop.timed_out() && session_->must_stop() == Session::MustStop::kTokenLost;
+    if (!finished && !is_resumed) migrations_.fleet()->set_run_failure(finished.error());
     completed_under_ = token;
     applied_.add(plan.steps);
   }
-  return run_end_of(summary.ending, at, context_, migrations_);
+  return run_end_of(summary->ending, at, context_, migrations_);
 }
 
 // The result refers to `plan` and to steps_.

@@ -152,7 +152,7 @@ bool Fleet::is_observer() {
   return identity && identity->standby;
 }
 
-Attempt<void> Fleet::level(const Pass& pass) {
+Attempt<void> Fleet::catch_up(const Pass& pass) {
   std::vector<Due> due = SYZYGY_TRY(find_due(pass));
   if (!due.empty() && pass.run == nullptr && is_observer()) {
     return fleet_failure(

@@ -25,8 +25,8 @@ class Fleet final : public Followers {
  public:
   Fleet(const Context& context, const MigrateOptions& args, Connect connect, Lead& lead, TenantList list);
 
-  // Lists the tenants, and tries each one that is not level with the lead.
-  Attempt<void> level(const Pass& pass);
+  // Lists the tenants, and migrates each one that lacks a step of the lead, or the pass's next step.
+  Attempt<void> catch_up(const Pass& pass);
   // Only updates outcome(), if the tenants can be read.
   void count_behind() { static_cast<void>(find_due({})); }
   // "3 of 40 tenants are behind the lead"
@@ -40,9 +40,10 @@ class Fleet final : public Followers {
   // Whether this process only waits for others.
   bool is_observer();
 
-  // What has ended the lead's run. It replaces that run's own message.
+  // The result of the lead's run describes only the lead. If the tenants have failed in that run, the command ends with
+  // their failure instead.
   [[nodiscard]] const std::optional<Failure>& run_failure() const { return run_failure_; }
-  void fail_run(Failure failure) { run_failure_ = std::move(failure); }
+  void set_run_failure(Failure failure) { run_failure_ = std::move(failure); }
 
   [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] Lead& lead() { return lead_; }

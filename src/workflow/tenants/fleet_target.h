@@ -1,11 +1,16 @@
-// fleet_target.h - orders each step of the lead's run with the tenants.
+// fleet_target.h - runs the lead's plan, and gives each step to the tenants before or after the lead.
 //
-// A pre-deploy step permits a release, so it reaches the lead last. Any other forbids one, and reaches the lead first.
-// The tenants follow it at the start of the next step, so that a run never reports a step as failed that the lead has.
+// The daemon approves a release by the lead's history alone, so that history must be true for every tenant:
+// - A pre-deploy step permits a new release. It reaches the lead last, when every tenant can serve that release.
+// - Any other step rules out an old release. It reaches the lead first, before any tenant stops serving that release.
+//   The tenants get it just before the lead's next step, or in finish(), so that their failure is never reported as a
+//   failure of a step that the lead has applied.
+//
+// Without tenants, it only runs the plan. It belongs to the lead's thread, and the references must outlive it.
 #pragma once
 
+#include <expected>
 #include <functional>
-#include <span>
 
 #include "applier/applier.h"
 #include "workflow/failure.h"
@@ -13,14 +18,30 @@
 
 namespace syzygy::workflow {
 
-// Without tenants it only passes each call on. The references must outlive it.
-class FleetTarget final : public applier::StepTarget {
+// The lead has not started a step, because the tenants are not ready for it.
+struct TenantsNotReady {
+  std::size_t index = 0;  // the step's position in the plan
+  CodedMessage coded;     // the summary for the daemon
+  Failure failure;        // the explanation for the user
+};
+
+class FleetTarget final : private applier::StepTarget {
  public:
-  // Asks the release gate whether the lead may begin a step. If not, the gate has ended the run.
+  // Asks the release gate whether the lead may begin a step. If it may not, the gate has ended the run.
   using AskGate = std::function<bool(const migration::PlannedStep&)>;
 
-  FleetTarget(applier::StepTarget& lead, Migrations& migrations, std::span<const Step> plan, AskGate ask_gate = {});
+  FleetTarget(applier::StepTarget& lead, Migrations& migrations, const applier::RunRequest& request,
+              AskGate ask_gate = {});
 
+  // Works like applier::apply_steps(). The summary describes only the lead.
+  std::expected<applier::RunSummary, TenantsNotReady> apply_steps(const applier::RunObserver& observer,
+                                                                  const std::stop_token& stop);
+
+  // Gives the tenants the last step of a completed run, unless they got it before the lead. A pause is no failure, and
+  // neither is a takeover by another run, which then migrates the tenants.
+  Attempt<void> finish(const std::stop_token& stop);
+
+ private:
   applier::ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
                                   const applier::ApplyOptions& options, const applier::OnProgress& progress,
                                   std::stop_token stop) override;
@@ -29,30 +50,21 @@ class FleetTarget final : public applier::StepTarget {
     return lead_.settle(run, step, wait_max, progress, std::move(stop));
   }
 
-  // Lets the tenants follow the last step of a completed run. If `stop` ends that and `resumes` says so, the command
-  // continues after the round.
-  void finish(const history::RunInfo& run, const std::stop_token& stop, const std::function<bool()>& resumes);
-
-  // Set if the tenants have ended the run before a step. It replaces the result of that step.
-  [[nodiscard]] const std::optional<CodedMessage>& refusal() const { return refusal_; }
-
- private:
-  Attempt<void> prepare_tenants(const history::RunInfo& run, const migration::PlannedStep& step,
-                                const std::stop_token& stop);
-  Attempt<void> revert_in_tenants(const history::RunInfo& run, const migration::PlannedStep& step,
-                                  const std::stop_token& stop);
-  Attempt<void> apply_in_tenants(const history::RunInfo& run, const migration::PlannedStep& step,
-                                 const std::stop_token& stop);
+  Attempt<void> prepare_tenants(const migration::PlannedStep& step, const std::stop_token& stop);
+  Attempt<void> revert_before_lead(const migration::PlannedStep& step, const std::stop_token& stop);
+  Attempt<void> apply_before_lead(const migration::PlannedStep& step, const std::stop_token& stop);
+  Attempt<void> catch_up(const migration::PlannedStep* next, const std::stop_token& stop);
   [[nodiscard]] bool precedes_pre_deploy(const Step& step) const;
   [[nodiscard]] bool is_paused(const Attempt<void>& pass) const;
-  applier::ApplyResult refuse(const Step& step, Failure failure, const std::stop_token& stop);
+  [[nodiscard]] CodedMessage summary_for_daemon(const Step& step) const;
 
   applier::StepTarget& lead_;
   const Migrations& migrations_;
-  Fleet* fleet_;
-  std::span<const Step> plan_;
+  Fleet* fleet_;  // null without tenants
+  const applier::RunRequest& request_;
+  const history::RunInfo& run_ = request_.run;
   AskGate ask_gate_;
-  std::optional<CodedMessage> refusal_;
+  std::optional<Failure> obstacle_;  // why apply_step() has cancelled its step; apply_steps() returns it
 };
 
 }  // namespace syzygy::workflow

@@ -22,7 +22,7 @@
 namespace syzygy::workflow {
 namespace {
 
-constexpr int kTenantTurnsMax = 12;  // then the tenant counts as failed
+constexpr int kTenantTurnsMax = 12;  // after that many, the tenant counts as failed
 
 Result<Migrations> open_tenant_to_apply(const Context& context, const Goal& goal) {
   auto migrations = SYZYGY_TRY(Migrations::open(context, *goal.files(), Reach::kToClaim));
@@ -39,7 +39,7 @@ Result<Migrations> open_tenant_to_apply(const Context& context, const Goal& goal
   return migrations;
 }
 
-// Gives the process that has taken the tenant time to finish, since it may be alive.
+// The process that has claimed the tenant may be alive, so it gets time to finish before this one claims again.
 void await_other_follower(Migrations& migrations, Duration patience, const std::stop_token& stop) {
   for (const db::Deadline deadline(patience); !deadline.over();) {
     const auto snapshot = migrations.target().snapshot();
@@ -47,7 +47,8 @@ void await_other_follower(Migrations& migrations, Duration patience, const std::
   }
 }
 
-// A tenant that was unlisted or dumped during a rollback still lacks what the release that the lead permits needs.
+// A tenant that was unlisted or dumped during a rollback still has the drop that the lead has reverted. The old
+// release, which the lead permits again, would fail there.
 Attempt<void> check_no_missed_revert(const Config& config, const Lead& lead, const history::Snapshot& tenant) {
   for (const history::AppliedRow& row : tenant.applied) {
     if (row.step.stage != Stage::kPostDeploy || !lead.has_reverted(row.step.id)) continue;
@@ -68,6 +69,8 @@ Attempt<void> check_no_missed_revert(const Config& config, const Lead& lead, con
   return {};
 }
 
+// If the application's own tool migrates at startup, its history table also lists the deferred steps, so that the tool
+// leaves them alone. The tenant's table must list the same ones as the lead's.
 Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migrations, const Goal& goal) {
   if (!migrations.records_ahead() || goal.recorded_ahead().empty()) return {};
   const std::vector<history::KnownStep> known = migrations.known();
@@ -81,7 +84,8 @@ Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migration
   return {};
 }
 
-// The step that an interrupted sign-up still lacked has been reverted, so no last step will record that it has ended.
+// The last step of a sign-up normally records its end. If an interrupted sign-up lacked only steps that the lead has
+// reverted since, there is no such step.
 Result<void> end_first_deployment(const Context& context, const history::RunInfo& run) {
   const auto session = SYZYGY_TRY(open_session(context));
   return session->with_retries<void>("record the end of the sign-up", [&]() -> db::Sql<void> {
@@ -92,12 +96,17 @@ Result<void> end_first_deployment(const Context& context, const history::RunInfo
   });
 }
 
+bool has_unfinished_sign_up(const history::Snapshot& tenant) {
+  return tenant.first_deployment && tenant.first_deployment->in_progress;
+}
+
 bool lacks_pre_deploy_step(const history::Snapshot& lead, const history::Snapshot& tenant, const Goal& goal) {
   const Goal of_lead({history::applied_steps(lead), {}, {}}, goal.files());
   return of_lead.standing_of({history::applied_steps(tenant), {}, {}}).lacks_pre_deploy;
 }
 
-// A session compiles a shared PL/pgSQL function once, with the types of the tenant that calls it first.
+// A session compiles a shared PL/pgSQL function once, with the types of the tenant that calls it first. After such a
+// step, the next tenant therefore needs a new session.
 bool may_run_routines(const migration::PlannedStep& step) {
   namespace op = migration::op;
   const auto runs_code = [](const migration::Action& action) {
@@ -116,7 +125,7 @@ bool may_run_routines(const migration::PlannedStep& step) {
   return false;
 }
 
-// What a run does after its last step.
+// Does for a tenant what a run without tenants does after its last step.
 Attempt<void> complete_tenant(const Context& context, Migrations& migrations, const Goal& goal, bool has_applied) {
   const Config& config = context.config;
   if (!config.revert_to.empty()) {
@@ -143,12 +152,12 @@ std::unexpected<Failure> waits_for_own_backfill(const Config& config, const migr
 
 Followed Follower::follow(const Context& context, const Tenant& tenant, Token seen) {
   Visit visit{context, tenant, seen};
-  visit.was_new = pass_.run != nullptr && pass_.run->first_deployment;
   visit.followed.result = take_turns(visit);
   if (!visit.followed.result || visit.has_run_routines) sessions_.close_spare();
   return std::move(visit.followed);
 }
 
+// A sign-up also takes the step that the lead is about to commit, because the applier may not list the tenants again.
 Attempt<std::shared_ptr<const Goal>> Follower::current_goal() {
   return from_plan(lead_.goal(options_.is_sign_up ? lead_.imminent_step() : pass_.next_step()));
 }
@@ -179,29 +188,22 @@ Attempt<Follower::Turn> Follower::take_turn(Visit& visit, Migrations& migrations
   const auto goal = SYZYGY_TRY(current_goal());
   if (goal->files() != opened_for.files()) return Turn::kFilesChanged;
   SYZYGY_TRY(from_plan(migrations.accept_history(claim.snapshot)));
-  if (options_.is_sign_up || (config.pre_deploy && config.revert_to.empty()))
-    SYZYGY_TRY(check_no_missed_revert(config, lead_, claim.snapshot));
-  if (const auto step = lead_.imminent_step(); step && pass_.run == nullptr && !config.revert_to.empty()) {
-    return exit_with(kExitElsewhere, "another run may be about to apply " + step->id.value +
-                                         " to the lead. Let that run finish, or rerun it, before you revert.");
-  }
-  // A tenant that lacks only post-deploy steps may be in use, unless its sign-up is being repeated.
-  const bool is_half_made = claim.snapshot.first_deployment && claim.snapshot.first_deployment->in_progress;
-  visit.was_new |=
-      is_half_made && (options_.is_sign_up || lacks_pre_deploy_step(lead_.snapshot(), claim.snapshot, *goal));
-  const TenantState state{config, visit.tenant.schema, migrations, claim.snapshot, visit.was_new};
+  SYZYGY_TRY(check_reverts(config, claim.snapshot));
+
+  const TenantState state{config, visit.tenant.schema, migrations, claim.snapshot,
+                          was_new(visit, claim.snapshot, *goal)};
   const auto planned = SYZYGY_TRY(from_plan(planner_.plan(state, goal)));
-  visit.was_new = planned->is_of_new_tenant();
+  visit.last_plan = planned;
   if (!planned->plan.steps.empty()) {
     SYZYGY_TRY(admit(visit, migrations, claim, *planned));
     SYZYGY_KILL_POINT("tenant.before_steps");
     if (const Turn turn = SYZYGY_TRY(apply(visit, migrations, claim, *planned)); turn != Turn::kDone) return turn;
     SYZYGY_KILL_POINT("tenant.after_steps");
-  } else if (options_.is_sign_up && is_half_made) {
+  } else if (options_.is_sign_up && has_unfinished_sign_up(claim.snapshot)) {
     SYZYGY_TRY(from_plan(end_first_deployment(visit.context, claim.run)));
   }
   if (!planned->plan.waiting.empty()) return waits_for_own_backfill(config, planned->plan.waiting.front());
-  if (visit.was_new && !goal->unknown().empty()) {
+  if (planned->is_of_new_tenant() && !goal->unknown().empty()) {
     visit.context.reporter.warn("skipped the lead's migration " + goal->unknown().front().value +
                                 ", whose file no longer exists");
   }
@@ -209,6 +211,29 @@ Attempt<Follower::Turn> Follower::take_turn(Visit& visit, Migrations& migrations
   return Turn::kDone;
 }
 
+Attempt<void> Follower::check_reverts(const Config& config, const history::Snapshot& tenant) const {
+  const bool reverts = !config.revert_to.empty();
+  if (options_.is_sign_up || (config.pre_deploy && !reverts)) SYZYGY_TRY(check_no_missed_revert(config, lead_, tenant));
+  // Without the lead's fence, this process cannot keep the lead from committing a step that the tenant would then lack.
+  const std::optional<Step> imminent = lead_.imminent_step();
+  if (!reverts || !imminent || pass_.run != nullptr) return {};
+  return exit_with(kExitElsewhere, "another run may be about to apply " + imminent->id.value +
+                                       " to the lead. Let that run finish, or rerun it, before you revert.");
+}
+
+// Whether no release uses the tenant yet, although it may already have a history. Such a tenant takes post-deploy steps
+// during a pause, and keeps no copies. The planner itself recognises a tenant without any history.
+bool Follower::was_new(const Visit& visit, const history::Snapshot& tenant, const Goal& goal) const {
+  // The steps of an earlier turn do not put a tenant into use. Nor is any in use during the lead's first deployment.
+  const bool began_as_new = visit.last_plan != nullptr ? visit.last_plan->is_of_new_tenant()
+                                                       : pass_.run != nullptr && pass_.run->first_deployment;
+  if (began_as_new) return true;
+  // After an interrupted sign-up, a tenant that lacks only post-deploy steps works, and so may have been put into use.
+  return has_unfinished_sign_up(tenant) &&
+         (options_.is_sign_up || lacks_pre_deploy_step(lead_.snapshot(), tenant, goal));
+}
+
+// Makes the checks that come before the tenant's first step.
 Attempt<void> Follower::admit(const Visit& visit, Migrations& migrations, const TenantClaim& claim,
                               const TenantPlan& planned) const {
   bool is_gated = false;
@@ -233,7 +258,7 @@ Attempt<Follower::Turn> Follower::apply(Visit& visit, Migrations& migrations, co
   const applier::RunRequest request =
       direct_request(context.config, std::move(run), planned.directory, plan, claim.snapshot);
   applier::RunObserver observer = reporting_observer(context.reporter, plan.plan, {}, false);
-  observer.on_applied = [](const migration::PlannedStep&, std::optional<Duration>) {};  // a pass has one line for all
+  observer.on_applied = [](const migration::PlannedStep&, std::optional<Duration>) {};  // PassLog sums them up
   observer.on_progress = [&, report = observer.on_progress](std::size_t index, const applier::Progress& progress) {
     report(index, progress);
     options_.on_progress(visit.tenant, progress);

@@ -1,7 +1,9 @@
-// follower.h - brings one tenant after another level with the lead.
+// follower.h - gives one tenant at a time the steps that the lead has.
 //
-// For each, it claims the tenant's fence, and only then reads the lead and the pause. Whatever changes the lead's
-// course does that first, and then revokes the open claims. So no step commits on the strength of an outdated reading.
+// For each tenant, it claims the tenant's fence, and only then reads the lead's history and the pause. A command that
+// changes what tenants may take, such as a revert, first writes that to the lead, and then revokes the tenants' claims.
+// A step therefore never commits on the strength of an outdated reading.
+//
 // Belongs to the Lead's thread.
 #pragma once
 
@@ -50,24 +52,32 @@ class Follower {
   Follower(Lead& lead, const TenantList& list, const Pass& pass, FollowOptions options)
       : lead_(lead), list_(list), pass_(pass), options_(std::move(options)), planner_(pass.next) {}
 
-  // `context` is the tenant's, and `seen` its last known token.
+  // `context` has the tenant's Config, and `seen` is the last known token of the tenant's fence.
   Followed follow(const Context& context, const Tenant& tenant, Token seen);
 
  private:
-  enum class Turn : std::uint8_t { kDone, kFilesChanged, kDisplaced };
+  // A turn is one attempt, under one claim of the tenant's fence. Any result but kDone needs another turn.
+  enum class Turn : std::uint8_t {
+    kDone,
+    kFilesChanged,  // the lead now needs other migration files than those with which the tenant was opened
+    kDisplaced,     // another process has claimed the tenant's fence
+  };
+  // The work on one tenant, over all of its turns.
   struct Visit {
     const Context& context;
     const Tenant& tenant;
     Token token;
-    bool was_new = false;
-    bool has_outcome = false;  // which closes the claim
-    bool has_run_routines = false;
+    std::shared_ptr<const TenantPlan> last_plan = nullptr;  // null until a turn has made one
+    bool has_outcome = false;       // this turn's last step has recorded the outcome, which also closes the claim
+    bool has_run_routines = false;  // the session must then not serve another tenant
     Followed followed = {};
   };
 
   Attempt<std::shared_ptr<const Goal>> current_goal();
   Attempt<void> take_turns(Visit& visit);
   Attempt<Turn> take_turn(Visit& visit, Migrations& migrations, const TenantClaim& claim, const Goal& opened_for);
+  [[nodiscard]] Attempt<void> check_reverts(const Config& config, const history::Snapshot& tenant) const;
+  [[nodiscard]] bool was_new(const Visit& visit, const history::Snapshot& tenant, const Goal& goal) const;
   [[nodiscard]] Attempt<void> admit(const Visit& visit, Migrations& migrations, const TenantClaim& claim,
                                     const TenantPlan& planned) const;
   Attempt<Turn> apply(Visit& visit, Migrations& migrations, const TenantClaim& claim, const TenantPlan& planned) const;

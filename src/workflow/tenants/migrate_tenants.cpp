@@ -89,7 +89,7 @@ class FleetRun {
     }
     // It may come from syzygy.toml, so a refusal could stop every sign-up.
     if (!config_.to.empty()) context_.reporter.warn("--to has no effect with --tenant, which applies the lead's steps");
-    SYZYGY_TRY(level());
+    SYZYGY_TRY(catch_up());
     ended_.steps_done = fleet_.outcome().steps_done;
     ended_.by_this_process = ended_.steps_done > 0;
     ended_.outcome = ended_.by_this_process ? Outcome::kApplied : Outcome::kNothingPending;
@@ -122,7 +122,7 @@ class FleetRun {
     lead_.forget();  // the run may have recorded steps ahead
     SYZYGY_TRY(from_plan(lead_.refresh(nullptr)));
     publish();
-    if (!was_level || lead_state() != before) SYZYGY_TRY(level_at_end());
+    if (!was_level || lead_state() != before) SYZYGY_TRY(catch_up_at_end());
     if (args_.checks_rollout && client != nullptr) settle_lost_round(client);
     summarize();
     fleet_.warn_of_surplus();
@@ -162,24 +162,24 @@ class FleetRun {
       SYZYGY_TRY(from_plan(lead_.refresh(nullptr)));
     }
     SYZYGY_TRY(fleet_.require_no_revert());
-    const Attempt<void> levelled = level();
+    const Attempt<void> levelled = catch_up();
     if (!levelled && !is_postponed(levelled.error())) return std::unexpected(levelled.error());
     SYZYGY_TRY(fleet_.require_no_revert());
     return levelled.has_value();
   }
 
   // The lead's success says nothing about the tenants that are to follow it, or were listed or restored since.
-  Attempt<void> level_at_end() {
+  Attempt<void> catch_up_at_end() {
     const bool may_stay_pending =
         !config_.pre_deploy && (config_.exits_when_pending || ended_.outcome == Outcome::kVoted);
-    Attempt<void> levelled = level();
+    Attempt<void> levelled = catch_up();
     const auto awaits_others = [&] {
       return !levelled && levelled.error().error.reason == kTenantsBehind && !may_stay_pending;
     };
     while (awaits_others() && !deadline_.over() && db::pause(kObserveTenantsEvery, context_.quit)) {
       context_.reporter.set_status("waiting for another region to migrate the tenants");
       context_.reporter.tick();
-      levelled = level();
+      levelled = catch_up();
     }
     context_.reporter.set_status("");
     if (levelled || !may_stay_pending || !is_postponed(levelled.error())) return levelled;
@@ -194,7 +194,7 @@ class FleetRun {
     return fleet_.outcome().failed.empty() && (reason == kTenantsPaused || reason == kTenantsBehind);
   }
 
-  Attempt<void> level() { return fleet_.level({.stop = context_.quit}); }
+  Attempt<void> catch_up() { return fleet_.catch_up({.stop = context_.quit}); }
 
   // Best effort, because a region may be unable to write. An applier does it before each step.
   void publish() {
