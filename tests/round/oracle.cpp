@@ -152,6 +152,7 @@ void Oracle::finish(Game& game, State state) {
 void Oracle::tell(Game& game, State state, Token token, bool in_target, std::size_t steps_done) {
   game.outcome_token = token;
   game.outcome_in_target = in_target;
+  game.steps_done = steps_done;
   game.outcome_revision = Revision{~std::uint64_t{0}};  // not heard yet
   if (state == State::kIndeterminate) {
     game.state = state;
@@ -858,6 +859,13 @@ Reply Oracle::route(const Join& join) {
     const bool applier_left = game->run && game->run->ended && game->outcome_token == game->run->token;
     const bool never_ran = !game->run && game->outcome_token == Token{};
     if (!game->severed_until && (never_ran || (applier_left && !game->plan.opaque))) continue;
+    // "A new process retries instead if it can do so at once."
+    bool retries = game->effective.parties <= 1;
+    for (const Game& other : games_)
+      retries = retries || (!over(other) && fits(other, join) && (other.state != State::kGathering || complete(other)));
+    retries = retries && game->run && game->outcome_token == game->run->token;
+    for (const Seat& seat : game->seats) retries = retries && seat.who != join.request.incarnation;
+    if (retries && !game->severed_until && !game->plan.opaque) continue;
     if (fits(*game, join)) return say(Verdict::kFailed, game->id);
   }
   if (Game* held = holder()) {
@@ -1428,6 +1436,9 @@ void Oracle::gather_for_votes() {
         wanted = wanted && std::ranges::find(other.plan.steps, mine) == other.plan.steps.end();
     }
     for (std::size_t i = 0; stopped && i < *was.left_from; ++i) was.plan.steps.erase(was.plan.steps.begin());
+    for (std::size_t i = 0; failed && !was.plan.opaque && i < was.steps_done && !was.plan.steps.empty(); ++i)
+      was.plan.steps.erase(was.plan.steps.begin());
+    wanted = wanted && !was.plan.steps.empty();
     for (const Game& other : games_) wanted = wanted && (other.state != State::kGathering || other.plan != was.plan);
     Game again;
     for (const Seat& seat : was.seats) {

@@ -90,6 +90,7 @@ class Oracle {
     std::optional<std::pair<IncarnationId, Token>> resolving;
     Token outcome_token;
     bool outcome_in_target = false;
+    std::size_t steps_done = 0;
     Revision outcome_revision;
     std::set<PartyName> heard;
     Instant lingers_until;

@@ -394,6 +394,7 @@ class Story {
         unknown(how);
       }
       report.failed_step = StepId{options["step"]};
+      if (options.contains("done")) report.steps_done = static_cast<std::uint32_t>(number(options["done"]));
       report.in_target = has("in-target");
       report.session_ended = has("ended");
       return remembered(plain[0], report);

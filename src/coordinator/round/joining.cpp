@@ -66,6 +66,19 @@ bool was_interrupted(const Round& failed) {
   return failed.last_run->ended && failed.outcome->token == failed.last_run->token && !failed.plan.opaque;
 }
 
+// Whether the join is a new process that can run the plan again at once: it needs no other party, or the others have
+// already gathered again. The operator may have repaired the cause, so the old failure is not this join's result.
+bool can_retry(const Record& record, const Round& failed, const Join& join, const PlanHash& hash) {
+  const bool reported_by_applier = failed.last_run && failed.outcome->token == failed.last_run->token;
+  if (!reported_by_applier || failed.sever || failed.plan.opaque) return false;
+  if (std::ranges::count(failed.members, join.request.incarnation, &Member::incarnation) > 0) return false;
+  const auto is_retry = [&](const Round& other) {
+    if (is_final(other.state) || !meets(other, join, hash)) return false;
+    return other.state != State::kGathering || quorum_complete(record, other);
+  };
+  return failed.effective.parties <= 1 || std::ranges::any_of(record.rounds, is_retry);
+}
+
 // A newcomer must ask for the round's quorum, unless there is a pin.
 std::optional<Reply> disagrees(const Record& record, const Round& round, const Join& join) {
   if (record.pin) return std::nullopt;
@@ -478,6 +491,7 @@ std::optional<Reply> earlier_outcome(const Record& record, const Join& join, con
   for (const Round& round : record.rounds | std::views::reverse) {
     if (round.state == State::kFailed && !round.acknowledged.contains(join.party) && !was_interrupted(round) &&
         meets(round, join, hash)) {
+      if (can_retry(record, round, join, hash)) continue;
       return told(Verdict::kFailed, round);
     }
   }

@@ -31,9 +31,15 @@ bool plan_is_still_wanted(const Record& record, const Round& ended) {
   });
 }
 
+std::size_t steps_applied(const Round& ended) {
+  if (was_stopped(ended)) return *ended.remaining_from;
+  const bool has_failed = ended.state == State::kFailed && !ended.plan.opaque;
+  return has_failed ? std::min<std::size_t>(ended.outcome->steps_done, ended.plan.steps.size()) : 0;
+}
+
 Plan remaining_plan(const Round& ended) {
   Plan plan = ended.plan;
-  const auto done = static_cast<std::ptrdiff_t>(was_stopped(ended) ? *ended.remaining_from : 0);
+  const auto done = static_cast<std::ptrdiff_t>(steps_applied(ended));
   plan.steps.erase(plan.steps.begin(), plan.steps.begin() + done);
   return plan;
 }
@@ -256,7 +262,8 @@ void reopen_with_votes(Draft& draft) {
     const Round* was = draft.find(id);
     if (was == nullptr || !plan_is_still_wanted(record, *was)) continue;
     Plan plan = remaining_plan(*was);
-    PlanHash hash = was_stopped(*was) ? plan_hash(plan) : was->hash;
+    if (plan.steps.empty()) continue;
+    PlanHash hash = steps_applied(*was) > 0 ? plan_hash(plan) : was->hash;
     const Quorum effective = effective_quorum(record, was->asked);
     std::vector<Member> votes;
     for (const Member& member : was->members) {
