@@ -4,13 +4,15 @@
 #include <tuple>
 #include <utility>
 
-#include "base/escaping.h"
+#include "base/name.h"
+#include "base/text.h"
 #include "migration/effects/operation_traits.h"
 #include "migration/source/order.h"
 #include "migration/source/shared_marker.h"
 #include "migration/source/step_identity.h"
 #include "migration/source/steps.h"
 #include "migration/sql/analysis/deduplication.h"
+#include "migration/sql/analysis/schema_choice.h"
 #include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration {
@@ -18,6 +20,35 @@ namespace {
 
 constexpr const char* kMoveToSharedProject =
     "move the statement to a separate migrations directory that runs without tenants";
+
+// The value of the placeholder in OwnSchemaTexts.
+constexpr const char* kOwnSchemaStandIn = "syzygy_own_schema";
+
+// A tenant's text has its own name for the placeholder. If a file spells out that name, the lead refuses it.
+bool is_own_schema(const std::string& schema, const TenantLayout& layout) {
+  return schema == kOwnSchemaStandIn || (!schema.empty() && schema == layout.own && layout.own != layout.lead);
+}
+
+// nullopt if no statement of the step has the placeholder.
+std::optional<PlannedStep> with_own_schema_apart(const PlannedStep& step, const OwnSchemaTexts& texts) {
+  const auto has_placeholder = [&](const Statement& statement) { return texts.contains(statement.text); };
+  if (std::ranges::none_of(step.statements, has_placeholder)) return std::nullopt;
+  PlannedStep changed = step;
+  for (Statement& statement : changed.statements) {
+    if (has_placeholder(statement)) statement.text = texts.at(statement.text);
+  }
+  return with_written_names(std::move(changed));
+}
+
+void add_own_schema_texts(const Script& of_lead, const Script& with_stand_in, OwnSchemaTexts& texts) {
+  if (of_lead.text == with_stand_in.text) return;
+  const auto before = statements_of(Dialect::kPostgres, of_lead);
+  const auto after = statements_of(Dialect::kPostgres, with_stand_in);
+  if (!before || !after || before->size() != after->size()) return;
+  for (std::size_t i = 0; i < before->size(); ++i) {
+    if ((*before)[i].text != (*after)[i].text) texts.emplace((*before)[i].text, (*after)[i].text);
+  }
+}
 
 ObjectName placed_in(std::string schema, const ObjectName& object) {
   return {object.kind, std::move(schema), object.name};
@@ -47,7 +78,14 @@ Diagnostic boundary_diagnostic(const PlannedStep& step, const Statement& stateme
 
 }  // namespace
 
-std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& step) {
+std::string schema_of_tenant(std::string_view application) {
+  if (application.starts_with(kTenantApplicationPrefix)) application.remove_prefix(kTenantApplicationPrefix.size());
+  return std::string(application);
+}
+
+std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& written) {
+  const auto apart = with_own_schema_apart(written, layout_.own_schema_texts);
+  const PlannedStep& step = apart ? *apart : written;
   std::optional<Diagnostic> first;
   const auto report = [&](const Statement& statement, const std::optional<Crossing>& crossing) {
     if (crossing && !first) first = boundary_diagnostic(step, statement, crossing->problem, crossing->fix);
@@ -57,7 +95,7 @@ std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& step) {
     const Statement& statement = step.statements[i];
     const Analysis& analysis = step.analyses[i];
     for (const Action& action : analysis.actions) {
-      if (sets(action, "search_path") || action.is<op::ResetAll>()) path_setting = &statement;
+      if (replaces_path(action)) path_setting = &statement;
       may_have_any_ |= runs_unknown_code(action) && !is_split_block(statement.text);
       may_have_implicit_ |=
           action.is<op::Create, op::AddColumn, op::AddConstraint, op::AddIdentity, op::RenameConstraint>();
@@ -68,8 +106,12 @@ std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& step) {
                       std::string(action.is<op::Create>() ? "create it only if it does not exist, or " : "") +
                           kMoveToSharedProject});
     }
-    for (const NameUse& use : name_uses(statement.text, analysis)) {
-      if (!use.object.schema.empty()) {
+    for (NameUse& use : name_uses(statement.text, analysis)) {
+      if (is_own_schema(use.object.schema, layout_)) {
+        use.object.schema.clear();
+        // The name cannot fall through to another schema, but a lead in `public` may hold a shared object.
+        if (has(layout_.own, use.object)) report(statement, of_unqualified(use, step.step, analysis.is_block));
+      } else if (!use.object.schema.empty()) {
         report(statement, of_qualified(use));
       } else if (path_setting != nullptr && use.kind != NameUse::Kind::kReference) {
         report(*path_setting, Crossing{"this statement replaces each tenant's search_path, so " + sql_name(use.object) +
@@ -82,6 +124,12 @@ std::optional<Diagnostic> TenantBoundary::crossed_by(const PlannedStep& step) {
     }
   }
   return first;
+}
+
+bool TenantBoundary::replaces_path(const Action& action) const {
+  if (!sets(action, "search_path")) return action.is<op::ResetAll>();
+  const std::vector<std::string>& path = action.get<op::Set>().search_path;
+  return path.empty() || !is_own_schema(path.front(), layout_);
 }
 
 std::optional<TenantBoundary::Crossing> TenantBoundary::of_qualified(const NameUse& use) const {
@@ -161,15 +209,31 @@ void TenantBoundary::note(const NameUse& use) {
     exists_[use.object] = false;
 }
 
-std::vector<std::string> catalog_search_warnings(const PlannedStep& step) {
-  std::vector<std::string> warnings;
+std::optional<Diagnostic> silent_crossing(const PlannedStep& written, const TenantLayout& layout) {
+  const auto apart = with_own_schema_apart(written, layout.own_schema_texts);
+  const PlannedStep& step = apart ? *apart : written;
+  std::set<std::string> peers = layout.tenants;
+  peers.insert({layout.lead, "public"});
+  if (is_own_schema(layout.own, layout)) peers.erase(layout.own);
   for (std::size_t i = 0; i < step.analyses.size(); ++i) {
-    if (!searches_all_schemas(step.statements[i].text, step.analyses[i])) continue;
-    warnings.push_back(sanitize_line(at(step.file, step.statements[i].place)) +
-                       ": this block searches the catalog, where it may find another tenant's object and skip its "
-                       "change. Compare the object's schema with current_schema()");
+    const Statement& statement = step.statements[i];
+    const auto schema = fixed_path_of_routine(statement.text, step.analyses[i]);
+    if (schema && !is_own_schema(*schema, layout)) {
+      return boundary_diagnostic(step, statement,
+                                 "this routine has a fixed search_path, so in every tenant it would use the tables of "
+                                 "schema " +
+                                     escape_controls(*schema) + " instead of the tenant's own",
+                                 "give it the clause SET search_path FROM CURRENT instead, which keeps the path of "
+                                 "each tenant");
+    }
+    if (searches_all_schemas(statement.text, step.analyses[i], peers)) {
+      return boundary_diagnostic(
+          step, statement,
+          "this code searches the catalog, where it may find another tenant's object and skip its own change",
+          "compare the object's schema with current_schema(), or find the object with to_regclass() or to_regtype()");
+    }
   }
-  return warnings;
+  return std::nullopt;
 }
 
 PlannedStep unplanned_step(const StepId& id, const Script& script) {
@@ -186,13 +250,34 @@ PlannedStep with_written_names(PlannedStep step) {
   return step;
 }
 
-std::set<ObjectName> created_by(const std::vector<Migration>& directory) {
+OwnSchemaTexts own_schema_texts(const Listing& listing, SourceOptions source) {
+  const auto has_placeholder = [](const SourceFile& file) { return to_lower(file.text).contains("defaultschema"); };
+  if (std::ranges::none_of(listing.files, has_placeholder)) return {};
+  source.notes = nullptr;
+  const auto of_lead = read_listing(listing, source);
+  source.placeholders["flyway:defaultSchema"] = kOwnSchemaStandIn;
+  const auto with_stand_in = read_listing(listing, source);
+  if (!of_lead || !with_stand_in || of_lead->size() != with_stand_in->size()) return {};
+  OwnSchemaTexts texts;
+  for (std::size_t i = 0; i < of_lead->size(); ++i) {
+    const Migration& before = (*of_lead)[i];
+    const Migration& after = (*with_stand_in)[i];
+    add_own_schema_texts(before.up, after.up, texts);
+    if (before.down && after.down) add_own_schema_texts(*before.down, *after.down, texts);
+    if (before.step == 1) add_own_schema_texts(original_of(before).up, original_of(after).up, texts);
+  }
+  return texts;
+}
+
+std::set<ObjectName> created_by(const std::vector<Migration>& directory, const OwnSchemaTexts& texts) {
   std::set<ObjectName> created;
   for (const Migration& migration : directory) {
-    const PlannedStep step = unplanned_step(migration.id, migration.up);
+    PlannedStep step = unplanned_step(migration.id, migration.up);
+    if (auto apart = with_own_schema_apart(step, texts)) step = std::move(*apart);
     for (std::size_t i = 0; i < step.statements.size(); ++i) {
       for (const NameUse& use : name_uses(step.statements[i].text, step.analyses[i])) {
-        if (use.kind == NameUse::Kind::kCreation && use.object.schema.empty()) created.insert(use.object);
+        const bool is_own = use.object.schema.empty() || use.object.schema == kOwnSchemaStandIn;
+        if (use.kind == NameUse::Kind::kCreation && is_own) created.insert(placed_in("", use.object));
       }
     }
   }

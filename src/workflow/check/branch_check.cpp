@@ -347,7 +347,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
       SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
   std::ranges::copy(stale, std::back_inserter(report.problems));
   if (!stale.empty()) return report;  // objections to such steps would only mislead
-  const auto crossings = check_tenant_boundary(context, *migrations, pending);
+  const auto crossings = check_tenant_boundary(context, listing, *migrations, pending);
   std::ranges::copy(crossings, std::back_inserter(report.problems));
   const auto format = migration::choose_format(listing, config.format);
   if (format && *format == &migration::kFlyway) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <span>
 #include <utility>
 
 #include "applier/confinement.h"
@@ -11,15 +10,13 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "migration/source/step_identity.h"
+#include "migration/sql/analysis/schema_choice.h"
+#include "workflow/pending/migration_files.h"
 #include "workflow/tenants/lead.h"
 #include "workflow/tenants/tenant_claim.h"
 
 namespace syzygy::workflow {
 namespace {
-
-// Only a replay can tell a skipped change from one that the block's condition rightly omits.
-constexpr const char* kFindSkippedChanges =
-    ". After this run, syzygy drift names the tenants that lack the change; give it to them in a new migration";
 
 // For each application with a history in that database: whether it began as the tenant of a lead.
 using HistoryOrigins = std::map<std::string, bool>;
@@ -49,8 +46,25 @@ std::unexpected<Error> lead_without_history(const TenantList& list, const Tenant
           " with ?search_path=" + escape_controls(migration::sql_name(tenant.schema)));
 }
 
+// Refuses the lead's new migrations. A first deployment and a sign-up replay migrations that are already in use, and
+// that later ones may repair, so they only get a warning.
+Result<void> check_silent_crossings(const Context& context, const migration::TenantLayout& layout,
+                                    const std::set<StepId>& exempt, const migration::MigrationPlan& plan) {
+  const bool is_replay = context.config.lead != nullptr || !plan.first_deployment_reason.empty();
+  for (const migration::PlannedStep& step : plan.steps) {
+    if (step.step.direction != Direction::kUp || exempt.contains(migration::migration_id(step.step.id))) continue;
+    const auto crossing = migration::silent_crossing(step, layout);
+    if (!crossing) continue;
+    if (!is_replay) return std::unexpected(migration::error_with(migration::kSharedObject, *crossing));
+    context.reporter.warn(sanitize_line(migration::at(crossing->file, *crossing->place) + ": " + crossing->problem) +
+                          ". Unless a later migration corrects that, write one; syzygy drift names the tenants that "
+                          "lack a change");
+  }
+  return {};
+}
+
 Result<void> confine_steps(const Context& context, const TenantList& list, Migrations& migrations, Direction direction,
-                           std::span<const migration::PlannedStep> steps) {
+                           const migration::MigrationPlan& plan) {
   const Config& config = context.config;
   applier::Confinement* const confinement = migrations.target().confinement();
   if (confinement == nullptr) return {};
@@ -64,7 +78,8 @@ Result<void> confine_steps(const Context& context, const TenantList& list, Migra
     if (!is_lead && tenant.name == config.tenant) layout.own = tenant.schema;
   }
   // A query without databases means schemas, also before the first tenant has signed up.
-  const bool has_schemas = !layout.tenants.empty() || migration::result_columns(query) == 1;
+  const bool has_schemas =
+      !layout.tenants.empty() || migration::schemas_listed_by(query) == migration::ListedSchemas::kDifferent;
   if (is_lead ? !has_schemas : layout.own == layout.lead) return {};
 
   std::set<StepId> exempt;
@@ -72,15 +87,12 @@ Result<void> confine_steps(const Context& context, const TenantList& list, Migra
     if (migration::may_use_shared(file, direction, config.allow_shared))
       exempt.insert(migration::migration_id(file.id));
   }
+  if (is_lead && migrations.files() != nullptr)
+    layout.own_schema_texts = migration::own_schema_texts(migrations.files()->listing, source_options(config));
+  if (is_lead) layout.created = migration::created_by(migrations.directory(), layout.own_schema_texts);
   const bool is_sign_up = !is_lead && !config.lead->tenant.empty();
-  if (is_lead || is_sign_up) {
-    for (const migration::PlannedStep& step : steps) {
-      for (const std::string& warning : migration::catalog_search_warnings(step))
-        context.reporter.warn(warning + kFindSkippedChanges);
-    }
-  }
-  if (is_lead) layout.created = migration::created_by(migrations.directory());
-  return confinement->admit(std::move(layout), std::move(exempt), steps);
+  if (is_lead || is_sign_up) SYZYGY_TRY(check_silent_crossings(context, layout, exempt, plan));
+  return confinement->admit(std::move(layout), std::move(exempt), plan.steps);
 }
 
 }  // namespace
@@ -108,7 +120,7 @@ Result<void> check_lead_history(const Context& lead, const TenantList& list, app
 Result<void> confine_plan(const Context& context, const TenantList& list, Migrations& migrations,
                           const migration::MigrationPlan& plan) {
   if (plan.steps.empty()) return {};
-  return confine_steps(context, list, migrations, plan.steps.front().step.direction, plan.steps);
+  return confine_steps(context, list, migrations, plan.steps.front().step.direction, plan);
 }
 
 Result<void> confine_undo(const Context& context, const TenantList& list, Migrations& migrations) {

@@ -13,9 +13,9 @@ namespace syzygy::workflow {
 Result<void> check_lead_history(const Context& lead, const TenantList& list, applier::Target& target,
                                 const history::Snapshot& seen);
 
-// Error SHARED_OBJECT: a step would reach the objects of another schema. Otherwise `migrations` checks each step again
-// while it applies it. `context` and `migrations` are those of the lead or of one tenant. It does nothing for an empty
-// plan, or for shards whose schema is called like the lead's.
+// Error SHARED_OBJECT: a step would reach the objects of another schema, or skip a tenant. Otherwise `migrations`
+// checks each step again while it applies it. `context` and `migrations` are those of the lead or of one tenant. It
+// does nothing for an empty plan, or for shards whose schema is called like the lead's.
 Result<void> confine_plan(const Context& context, const TenantList& list, Migrations& migrations,
                           const migration::MigrationPlan& plan);
 // For `abandon`: only the checks of each step.

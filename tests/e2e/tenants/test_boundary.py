@@ -5,7 +5,10 @@ import re
 import subprocess
 import unittest
 
+from ..support.diagnostics import unwrapped
+from ..support.repository import Repository
 from .fleet import DROP_FAX, LEAD, USERS, FleetTest
+from .silent_sql import FIXED_PATHS, HARMLESS, SEARCHES
 
 PRE = "-- syzygy:stage pre_deploy\n"
 POST = "-- syzygy:stage post_deploy\n"
@@ -195,9 +198,53 @@ class Boundary(FleetTest):
         self.ends(0, check("-- syzygy:allow-shared\n" + DRIZZLE_KEY))
         self.ends(0, check(DRIZZLE_KEY, "SELECT name, shard FROM public.tenants"), "will refuse")
         self.ends(0, check(DRIZZLE_KEY, None))
-        block = "DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_tables WHERE tablename = 'tags'{}) THEN CREATE TABLE tags (); END IF; END $$;"
-        self.ends(0, check(block.format("")), "searches the catalog")
-        self.assertNotIn("searches the catalog", check(block.format(" AND schemaname = current_schema()")).err)
+        self.assertNotIn("will refuse", check(DRIZZLE_KEY, "SELECT 'public', shard FROM public.tenants").err)
+        self.ends(65, check(DRIZZLE_KEY, "VALUES ('acme', NULL), ('birch', 'far')"))
+
+        def add_each(statements):
+            for number, sql in enumerate(statements, 3):
+                (fleet.checkout("v1") / f"migrations/{number:04}_more.sql").write_text(f"{PRE}{sql};")
+
+        add_each(HARMLESS)
+        self.assertNotRegex(unwrapped("".join(check("")[1:])), "fixed search_path|searches the catalog")
+        add_each(FIXED_PATHS + SEARCHES)
+        said = unwrapped("".join(self.ends(65, check(""))[1:]))
+        self.assertEqual(
+            (said.count("has a fixed search_path"), said.count("searches the catalog")), (len(FIXED_PATHS), len(SEARCHES)), said
+        )
+        self.assertEqual(check("", "SELECT name, shard FROM public.tenants").err.count("will refuse"), 1)
+
+    def test_a_silent_crossing_stops_a_new_migration_but_no_replay(self):
+        fleet = self.deployed("public", f"{OWN}{SEARCHES[0]};")
+        for sql in (FIXED_PATHS[0], SEARCHES[0]):
+            self.ends(65, self.ship(fleet, sql), "-- syzygy:allow-shared")
+        self.assert_untouched(fleet, "public")
+        fleet.add_tenant("cedar")
+        self.ends(0, fleet.run("v1", "migrate", "--tenant", "cedar"), "searches the catalog")
+        self.ends(0, self.ship(fleet, "-- syzygy:allow-shared\n" + FIXED_PATHS[0]))
+
+    def test_flyways_default_schema_is_the_tenants_own(self):
+        own = "${flyway:defaultSchema}"
+        sql = f"""{PRE}CREATE TABLE {own}.notes (user_id int REFERENCES "{own}".users);
+            CREATE FUNCTION {own}.note() RETURNS void LANGUAGE sql SET search_path = {own} AS 'INSERT INTO notes VALUES (NULL)';
+            DO $$ BEGIN IF NOT EXISTS (SELECT FROM pg_tables WHERE tablename = 'tags' AND schemaname = '{own}')
+              THEN CREATE TABLE {own}.tags (id int); END IF; END $$;"""
+        for lead in ("public", LEAD):
+            with self.subTest(lead):
+                fleet = self.fleet("acme", "birch", lead=lead)
+                fleet.release("v1")
+                fleet.configure("v1", tenants="SELECT name FROM public.tenants")
+                folder = fleet.checkout("v1") / "migrations"
+                (folder / "V1__users.sql").write_text(USERS)
+                self.ends(0, fleet.run("v1", "migrate", "--pre-deploy"))
+                Repository(fleet.checkout("v1")).commit()
+                (folder / "V2__notes.sql").write_text(sql.replace(f'"{own}"', lead))
+                self.ends(65, fleet.run("v1", "migrate", "--pre-deploy"), f"would use {lead}.users")
+                (folder / "V2__notes.sql").write_text(sql)
+                self.ends(0, fleet.run("v1", "check", "--base", "HEAD", SYZYGY_DATABASE=""))
+                self.assertNotIn("warning", self.ends(0, fleet.run("v1", "migrate", "--pre-deploy")).err)
+                fleet.sql("acme", "SELECT birch.note()")
+                self.assertEqual([len(fleet.sql(name, "TABLE notes UNION ALL TABLE tags")) for name in fleet.tenants], [0, 1])
 
 
 class NewLead(FleetTest):

@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "migration/sql/generated/split_output.h"
-#include "migration/sql/postgres/postgres_parser.h"
-#include "migration/sql/postgres/tree.h"
 #include "migration/sql/text/tokens.h"
 #include "migration/sql/uses/dynamic_sql.h"
 
@@ -178,21 +176,6 @@ std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analy
   return uses;
 }
 
-bool searches_all_schemas(std::string_view statement, const Analysis& analysis) {
-  if (!analysis.is_block || is_split_block(statement) || std::ranges::all_of(analysis.actions, &Action::is<op::Select>))
-    return false;
-  bool searches = false;
-  for (const Lexeme& token : visible_tokens(Dialect::kPostgres, dollar_quoted_code(statement))) {
-    if (token.is_any({"CURRENT_SCHEMA", "REGCLASS", "REGTYPE", "TO_REGCLASS", "TO_REGTYPE"}) ||
-        token.text.ends_with("_is_visible"))
-      return false;
-    searches |= token.is_any({"INFORMATION_SCHEMA", "PG_CLASS", "PG_CONSTRAINT", "PG_ENUM", "PG_INDEXES", "PG_MATVIEWS",
-                              "PG_POLICIES", "PG_POLICY", "PG_PROC", "PG_RULES", "PG_SEQUENCES", "PG_STATISTIC_EXT",
-                              "PG_TABLES", "PG_TRIGGER", "PG_TYPE", "PG_VIEWS"});
-  }
-  return searches;
-}
-
 std::string with_optional_names_in(std::string_view schema, const std::set<std::string>& names,
                                    std::string_view statement) {
   std::string text;
@@ -204,18 +187,6 @@ std::string with_optional_names_in(std::string_view schema, const std::set<std::
     copied = offset;
   }
   return text.append(statement.substr(copied));
-}
-
-std::size_t result_columns(std::string_view query) {
-  const auto tree = parse_postgres(query);
-  if (!tree) return 0;
-  const JsonValue& targets = postgres::list(postgres::child(tree->root(), "SelectStmt"), "targetList");
-  bool has_star = false;
-  targets.walk([&](std::string_view key, const JsonValue&) {
-    has_star |= key == "A_Star";
-    return true;
-  });
-  return has_star ? 0 : targets.size();
 }
 
 }  // namespace syzygy::migration

@@ -23,14 +23,8 @@ struct NameUse {
 // It includes nextval('s') and 't'::regclass, and the qualified names in a routine's body and in dynamic SQL.
 std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analysis);
 
-// Whether a DO block seems to decide on a change by searching the catalog, without regard to the working schema.
-bool searches_all_schemas(std::string_view statement, const Analysis& analysis);
-
 // The statement with `schema` before those of its optional names that are in `names`.
 std::string with_optional_names_in(std::string_view schema, const std::set<std::string>& names,
                                    std::string_view statement);
-
-// The number of columns that a SELECT returns; 0 if its text does not show that.
-std::size_t result_columns(std::string_view query);
 
 }  // namespace syzygy::migration

@@ -23,6 +23,11 @@ def statement_texts(sql: str) -> List[str]:
     return [sql[match.start() : match.end()].strip() for match in re.finditer("[^;]+", code) if match.group().strip()]
 
 
+def without_comments(sql: str) -> str:
+    """Those within a literal, such as a function's body, remain."""
+    return _NO_CODE.sub(lambda match: " " if match.group()[0] in "-/" else match.group(), sql)
+
+
 def with_blocks_opened(sql: str) -> List[str]:
     """:func:`statements`, with each DO block of ``syzygy split`` that does not commit replaced by the DDL in it."""
 
@@ -53,7 +58,7 @@ def possible_statements(sql: str) -> Iterator[str]:
     for text in statement_texts(sql):
         for one in statements(text):
             if is_block(one):
-                yield from (inner for body in _literals(text) for inner in _ddl_of_block(body))
+                yield from (inner for body in literals(text) for inner in _ddl_of_block(body))
             else:
                 yield one
 
@@ -64,10 +69,10 @@ def _ddl_of_block(body: str) -> Iterator[str]:
         if found and found["ddl"]:
             yield found["ddl"]
         elif found:
-            yield from (one for literal in _literals(text) for one in possible_statements(literal))
+            yield from (one for literal in literals(text) for one in possible_statements(literal))
 
 
-def _literals(sql: str) -> Iterator[str]:
+def literals(sql: str) -> Iterator[str]:
     """The values of its string literals. Escapes with a backslash stay as they are written."""
     for match in re.finditer(rf"(?:'[^']*')+|{_NO_CODE.pattern}", sql, re.DOTALL):
         if tag := match[2]:
