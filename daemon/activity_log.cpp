@@ -9,8 +9,7 @@
 namespace syzygy::daemon {
 namespace {
 
-constexpr std::string_view kActivityPrefix =
-    "activity";  // of both parts; the engine ignores keys that it does not know
+constexpr std::string_view kActivityPrefix = "activity";  // of all parts; the engine ignores keys that it does not know
 constexpr std::size_t kActivityScanPage = 500;
 constexpr int kActivityTries = 20;
 
@@ -23,12 +22,13 @@ struct StoredPart {
     return loaded ? api::decode_activity(loaded->bytes, part).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
   }
 };
-using StoredParts = std::array<StoredPart, 2>;
+using StoredParts = std::array<StoredPart, 3>;
 
 Result<StoredParts> load_activity(store::Store& store, const std::string& target) {
   const std::string prefix(kActivityPrefix);
   StoredParts parts = {{{api::ActivityPart::kTarget, prefix + "/" + target},
-                        {api::ActivityPart::kTenants, prefix + "-tenants/" + target}}};
+                        {api::ActivityPart::kTenants, prefix + "-tenants/" + target},
+                        {api::ActivityPart::kTenantWait, prefix + "-tenant-wait/" + target}}};
   for (StoredPart& part : parts) part.loaded = SYZYGY_TRY(store.load(part.key));
   return parts;
 }
@@ -38,6 +38,8 @@ std::string target_of_activity_key(const std::string& key) { return key.substr(k
 api::ActivityRecord activity_of(const StoredParts& parts) {
   api::ActivityRecord own = parts[0].decoded();
   api::ActivityRecord of_tenants = parts[1].decoded();
+  const api::ActivityRecord of_wait = parts[2].decoded();
+  if (of_tenants.tenants && of_wait.tenants) of_tenants.tenants->value.wait = of_wait.tenants->value.wait;
   return {std::move(own.backfills), std::move(own.holds), std::move(of_tenants.tenant_backfills),
           std::move(of_tenants.tenants)};
 }

@@ -94,6 +94,10 @@ Result<void> check_tenants(activity::Tenants& tenants) {
         "tenants", "the counts of tenants are inconsistent; total must include behind, and behind must include failed");
   }
   clean_label(tenants.step);
+  if (tenants.wait) {
+    clean_label(tenants.wait->tenant);
+    clean_label(tenants.wait->holder);
+  }
   auto& names = tenants.failed_names;
   names.resize(std::min({names.size(), std::size_t{tenants.failed}, activity::kFailedNamesMax}));
   for (std::string& name : names) clean_label(name);
@@ -255,6 +259,7 @@ ActivityRecord activity_at(ActivityRecord record, Instant now) {
   if (record.tenants) {
     const Duration silence = now - record.tenants->at;
     if (silence >= kActivityLease) record.tenants->value.ended = true;
+    if (record.tenants->value.ended) record.tenants->value.wait.reset();
     if (silence >= (record.tenants->value.behind > 0 ? kActivityAgeMax : kActivityLinger)) record.tenants.reset();
   }
   return record;

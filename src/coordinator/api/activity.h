@@ -54,8 +54,9 @@ ActivityRecord with_report(ActivityRecord record, const activity::Report& report
 // One entry per migration: the most urgent among the target's own and its tenants'.
 std::vector<Reported<activity::Backfill>> listed_backfills(const ActivityRecord& record);
 
-// A record is stored in two parts, because a daemon of 0.5.0 replaces a value that has fields which it does not know.
-enum class ActivityPart : std::uint8_t { kTarget, kTenants };
+// A record is stored in parts, because a released daemon replaces a value that has fields which it does not know. A
+// decoded kTenantWait has a `tenants` entry only if that has a wait, and nothing else of it.
+enum class ActivityPart : std::uint8_t { kTarget, kTenants, kTenantWait };
 
 // The stored form of one part. decode_activity() returns nullopt for damaged bytes and for a newer format.
 std::string encode_activity(const ActivityRecord& record, ActivityPart part = ActivityPart::kTarget);

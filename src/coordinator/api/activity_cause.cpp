@@ -7,6 +7,7 @@
 
 #include "api/alerts.h"
 #include "api/cause_text.h"
+#include "api/lock_wait.h"
 #include "base/name.h"
 
 namespace syzygy::api {
@@ -115,15 +116,20 @@ std::string failed_tenants_text(const activity::Tenants& tenants) {
   return text + ".";
 }
 
-// nullopt if the report does not determine the command. It never has --deployed, which only the pipeline can assert.
-std::optional<NextCommand> suggest_rerun(const std::string& target, const activity::Tenants& tenants) {
-  using Work = activity::Tenants::Work;
-  if (tenants.work != Work::kPreDeploy && tenants.work != Work::kPostDeploy) return std::nullopt;
-  const std::string stage = tenants.work == Work::kPreDeploy ? "--pre-deploy" : "--post-deploy";
-  const std::string does = std::string(tenants.failed > 0 ? "After the repair, rerun" : "Rerun") +
-                           " with the pipeline's release and settings";
-  if (tenants.django) return NextCommand{"python manage.py migrate " + stage, does};
-  return suggest({"migrate", stage, "--target", target}, does);
+// The daemon does not know the pipeline's program and flags, so it cannot print a command that works.
+std::string rerun_advice(const activity::Tenants& tenants) {
+  if (tenants.failed > 0) return "Fix the cause, and rerun the same command.";
+  // A pre-deploy run also reports the post-deploy steps that it leaves.
+  return tenants.work == activity::Tenants::Work::kPostDeploy ? "Rerun the post-deploy job."
+                                                              : "Rerun the same command.";
+}
+
+void add_tenant_wait(const activity::TenantWait& wait, Cause& out) {
+  if (out.attention == Attention::kWorks) out.attention = Attention::kWaits;
+  out.text += " Tenant " + wait.tenant + " is waiting for a lock" +
+              (wait.holder.empty() ? "" : " held by " + wait.holder) + ".";
+  out.lock = Lock{static_cast<int>(wait.pid), wait.holder};
+  if (wait.pid != 0) out.next.push_back(suggest_termination(out.lock->pid));
 }
 
 }  // namespace
@@ -202,7 +208,7 @@ Cause hold_cause(const Reported<activity::Hold>& entry) {
   return out;
 }
 
-Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>& entry) {
+Cause tenants_cause(const Reported<activity::Tenants>& entry) {
   const activity::Tenants& tenants = entry.value;
   Cause out;
   out.since = entry.since;
@@ -222,12 +228,9 @@ Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>
   if (tenants.failed > 0) out.text += " " + failed_tenants_text(tenants) + " The output of migrate has the reason.";
   if (tenants.ended) {
     if (tenants.failed < tenants.behind) out.text += " The run has stopped.";
-    if (auto rerun = suggest_rerun(target, tenants)) {
-      out.next.push_back(*std::move(rerun));
-    } else {
-      out.text += tenants.failed > 0 ? " After the repair, rerun the same command." : " Rerun the same command.";
-    }
+    out.text += " " + rerun_advice(tenants);
   }
+  if (tenants.wait) add_tenant_wait(*tenants.wait, out);
   out.text = escape_controls(out.text);
   return out;
 }

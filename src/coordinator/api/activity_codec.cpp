@@ -125,10 +125,24 @@ void tenant_fields(Io& io, Record& record) {
   for (auto& name : tenants.failed_names) io(name);
 }
 
+void wait_fields(ActivityWriter& io, const ActivityRecord& record) {
+  const auto wait = record.tenants ? record.tenants->value.wait : std::nullopt;
+  io.presence(wait);
+  if (wait) each_field(io, wait->tenant, wait->holder, wait->pid);
+}
+
+void wait_fields(ActivityReader& io, ActivityRecord& record) {
+  io.presence(record.tenants);
+  if (!record.tenants) return;
+  activity::TenantWait& wait = record.tenants->value.wait.emplace();
+  each_field(io, wait.tenant, wait.holder, wait.pid);
+}
+
 template <class Io, class Record>
 void activity_fields(Io& io, Record& record, ActivityPart part) {
   using Kind = activity::Evidence::Kind;
   if (part == ActivityPart::kTenants) return tenant_fields(io, record);
+  if (part == ActivityPart::kTenantWait) return wait_fields(io, record);
   backfill_fields(io, record.backfills);
   io.size(record.holds, kHoldsMax);
   for (auto& entry : record.holds) {

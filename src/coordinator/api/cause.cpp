@@ -63,10 +63,7 @@ void add_lock_wait(const round::Progress& progress, std::string& text, Cause& ou
                          (wait->attempts_max ? " of " + std::to_string(*wait->attempts_max) : ""));
   }
   text += lock.holder.empty() ? " and is waiting for a lock" : " and is waiting for a lock held by " + lock.holder;
-  if (lock.pid != 0) {
-    out.next.push_back({"psql \"DATABASE-URL\" -c 'SELECT pg_terminate_backend(" + std::to_string(lock.pid) + ")'",
-                        "Terminate the session that holds the lock, if that is safe"});
-  }
+  if (lock.pid != 0) out.next.push_back(suggest_termination(lock.pid));
   out.lock = lock;
 }
 
@@ -318,7 +315,8 @@ const round::Round* foremost(const round::Record& record) {
   std::size_t most = 0;
   const auto ended_badly = [&](const round::Round& r) {  // the failure matters more than the votes that survived it
     const auto failed_before = [&](const round::Round& other) {
-      return other.state == State::kFailed && other.last_run && other.hash == r.hash && other.ended_at >= r.opened_at;
+      if (other.state != State::kFailed || !other.last_run || other.ended_at < r.opened_at) return false;
+      return other.hash == r.hash || proper_suffix_at(other.plan, r.plan).has_value();
     };
     return std::ranges::any_of(record.rounds, failed_before) || (record.past && failed_before(*record.past));
   };

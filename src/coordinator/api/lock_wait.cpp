@@ -40,6 +40,11 @@ Lock lock_in(std::string_view note) {
 
 }  // namespace
 
+NextCommand suggest_termination(int pid) {
+  return {"psql \"DATABASE-URL\" -c 'SELECT pg_terminate_backend(" + std::to_string(pid) + ")'",
+          "Terminate the session that holds the lock, if that is safe"};
+}
+
 // "a lock was not given within 500 ms, session 651 (...) holds one: ...; attempt 3 of 60 in 4000 ms". Later releases
 // omit "of 60" and append "; giving up in 4 min (--lock-patience)".
 std::optional<LockWait> parse_legacy_lock_wait(std::string_view note) {

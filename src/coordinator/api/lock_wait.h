@@ -19,6 +19,9 @@ struct LockWait {
   bool needs_operator = false;
 };
 
+// Ends the session that holds a lock in the target's database.
+NextCommand suggest_termination(int pid);
+
 // The phrases that this looks for are those of released clients. Do not extend it for new ones.
 std::optional<LockWait> parse_legacy_lock_wait(std::string_view note);
 

@@ -98,6 +98,7 @@ std::vector<Region> regions_of(const round::Record& record, Instant now) {
   std::vector<const round::Round*> waiting;
   for (const round::Round& r : record.rounds) {
     if (r.state != round::State::kGathering || !round::is_gated(r.plan)) continue;
+    if (is_known_as_applied(record, r.plan.steps.front())) continue;  // no vote counts for that step any more
     waiting.push_back(&r);
     for (const PartyName& party : r.effective.roster) regions.try_emplace(party);
   }

@@ -68,7 +68,9 @@ class PendingList {
     if (const round::Round* running = round::holder(record_)) add_running(*running);
     for (const round::Round& r : record_.rounds) {
       if (r.state != round::State::kGathering) continue;
-      for (const Step& step : r.plan.steps) add(step);
+      for (const Step& step : r.plan.steps) {
+        if (!is_known_as_applied(record_, step)) add(step);
+      }
     }
     if (record_.catalog->has_history) add_deferred(current);
     return std::move(pending_);
@@ -290,6 +292,11 @@ bool is_rollback(const round::ReleaseCatalog& catalog, const ReleaseName& from, 
 }
 
 }  // namespace
+
+bool is_known_as_applied(const round::Record& record, const Step& step) {
+  const round::CatalogEntry* entry = record.catalog->find(round::key_of(step));
+  return step.direction == Direction::kUp && entry != nullptr && entry->applied;
+}
 
 std::string describe(const PendingMigration& pending) {
   if (pending.summary.empty()) return pending.name.empty() ? pending.step.id.value : pending.name;

@@ -28,6 +28,9 @@ struct PendingMigration {
 // "0002 (drop users.fax)", or else its name.
 std::string describe(const PendingMigration& pending);
 
+// A gathering round can have such a step: a failed run of another plan, or a run without the daemon, has applied it.
+bool is_known_as_applied(const round::Record& record, const Step& step);
+
 // The steps of the rounds that have not ended, then the post-deploy migrations of the releases that are deployed or
 // being deployed.
 std::vector<PendingMigration> pending_migrations(const round::Record& record);

@@ -46,7 +46,8 @@ class Activity(DashboardCase):
         common = {"total": 40, "behind": 12, "step": "0005_title", "work": "WORK_POST_DEPLOY"}
         for more, text, group in (
             ({}, "12 of 40 tenants are behind at 0005_title.", "WORKS"),
-            ({"ended": True}, "syzygy migrate --post-deploy --target shop", "NEEDS_SOMEBODY"),
+            ({"waitingTenant": "acme", "blocker": {"holder": HOSTILE}}, f"Tenant acme is waiting for a lock held by {HOSTILE}.", "WAITS"),
+            ({"ended": True}, "Rerun the post-deploy job.", "NEEDS_SOMEBODY"),
             ({"ended": True, "behind": 2, "failed": 2, "failedNames": ["acme", HOSTILE]}, f"2 failed: acme, {HOSTILE}.", "NEEDS_SOMEBODY"),
             ({"behind": 0}, "0 of 40 tenants are behind.", "QUIET"),
         ):

@@ -57,6 +57,8 @@ std::vector<std::string> first_names(const google::protobuf::RepeatedPtrField<st
 
 activity::Tenants tenants_from(const v1::Tenants& message) {
   using Work = activity::Tenants::Work;
+  const activity::TenantWait wait{message.waiting_tenant(), message.blocker().holder(),
+                                  static_cast<std::uint32_t>(std::max(message.blocker().pid(), 0))};
   return {.total = message.total(),
           .behind = message.behind(),
           .failed = message.failed(),
@@ -64,7 +66,8 @@ activity::Tenants tenants_from(const v1::Tenants& message) {
           .step = message.step(),
           .work = v1::Tenants::Work_IsValid(message.work()) ? static_cast<Work>(message.work()) : Work::kOther,
           .django = message.django(),
-          .ended = message.ended()};
+          .ended = message.ended(),
+          .wait = message.waiting_tenant().empty() ? std::nullopt : std::optional(wait)};
 }
 
 Result<activity::Hold> hold_from(const v1::UsageHold& message) {
@@ -123,6 +126,11 @@ void write_tenants(const activity::Tenants& tenants, v1::Tenants* out) {
   out->set_work(static_cast<v1::Tenants::Work>(tenants.work));
   out->set_django(tenants.django);
   out->set_ended(tenants.ended);
+  if (!tenants.wait) return;
+  out->set_waiting_tenant(tenants.wait->tenant);
+  if (tenants.wait->holder.empty()) return;
+  out->mutable_blocker()->set_pid(static_cast<std::int32_t>(tenants.wait->pid));
+  out->mutable_blocker()->set_holder(tenants.wait->holder);
 }
 
 void write_hold(const activity::Hold& hold, v1::UsageHold* out) {
@@ -178,7 +186,7 @@ v1::ListActivityResponse to_activity_response(const api::ActivityPage& page) {
     if (const auto& entry = record.tenants) {
       v1::Tenants* out = target->mutable_tenants();
       write_tenants(entry->value, out);
-      write_activity_status(*entry, api::tenants_cause(name, *entry), out->mutable_status());
+      write_activity_status(*entry, api::tenants_cause(*entry), out->mutable_status());
     }
     for (const auto& entry : record.holds) {
       v1::UsageHold* out = target->add_holds();

@@ -4,9 +4,10 @@ const BACKFILL_STATES = {QUEUED: 'No worker', RUNNING: 'Backfilling', PAUSED: 'P
 
 const urgency = (of) => Object.keys(ATTENTION).indexOf(attentionOf(of));
 
-function tenantsState({behind, failed, ended}) {
+function tenantsState({behind, failed, ended, waitingTenant}) {
   if (!behind) return 'None behind';
   if (failed) return failed === 1 ? 'Tenant failed' : 'Tenants failed';
+  if (waitingTenant) return 'Waiting for a lock';
   return ended ? 'Tenants behind' : 'Migrating tenants';
 }
 
