@@ -99,7 +99,7 @@ Exit TenantResults::print() const {
 
 Exit for_each_tenant(const Context& context, const TenantRules& rules, const TenantCommand& command) {
   if (context.config.tenants.empty()) return command(context);
-  const auto list = SYZYGY_TRY(from_plan(list_tenants(context)));
+  const auto list = SYZYGY_TRY(from_plan(rules.list(context)));
   return TenantResults(context, list, rules, command).print();
 }
 

@@ -18,6 +18,7 @@ struct TenantRules {
   VisitOrder order = VisitOrder::kIndependent;
   std::set<std::string> done = {};
   std::set<std::string> absent = {};  // if every tenant says so, the name is wrong, and the error stands
+  Result<workflow::TenantList> (*list)(const workflow::Context&) = workflow::list_tenants;  // for for_each_tenant()
 };
 
 // It prints only with print_result().

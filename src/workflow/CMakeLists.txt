@@ -43,7 +43,7 @@ syzygy_library(syzygy_workflow
   tenants/guards.cpp
   pending/migration_files.cpp tenants/goal.cpp tenants/stored_directory.cpp tenants/lead.cpp tenants/pass_lock.cpp tenants/tenant_claim.cpp
   tenants/tenant_plan.cpp tenants/follower.cpp tenants/pass_log.cpp tenants/census.cpp tenants/fleet.cpp tenants/fleet_target.cpp
-  tenants/migrate_tenants.cpp
+  tenants/migrate_tenants.cpp tenants/lock_waits.cpp
   tenants/abandonment.cpp tenants/tenant_copies.cpp tenants/lead_table.cpp tenants/survey.cpp)
 target_link_libraries(syzygy_workflow PUBLIC syzygy_workflow_portable syzygy_client syzygy_applier
   syzygy_workload syzygy_verify syzygy_schema syzygy_rows syzygy_dropped syzygy_rehearsal syzygy_capture PRIVATE syzygy_round Boost::url PkgConfig::PQ)

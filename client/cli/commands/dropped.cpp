@@ -17,6 +17,7 @@
 #include "dropped/definitions.h"
 #include "workflow/repair/dropped.h"
 #include "workflow/tenants/repairs.h"
+#include "workflow/tenants/tenant_copies.h"
 
 namespace syzygy::cli {
 namespace {
@@ -258,10 +259,12 @@ Exit purge_copy(const Context& context, const DroppedArgs& args) {
 Exit run_command(const Context& context, const DroppedArgs& args) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require(s.database, "--database", "postgresql://orders@db/orders"));
-  if (s.subcommand.empty()) return for_each_tenant(context, {}, list_copies);
+  if (s.subcommand.empty())
+    return for_each_tenant(context, {.list = workflow::list_with_owners_of_copies}, list_copies);
   SYZYGY_TRY(from_plan(check_copy_name_unique(context, args.name)));
-  const TenantRules rules{.done = {"COPY_RESTORED"}, .absent = {"COPY_UNKNOWN", "COPY_UNUSED"}};
+  TenantRules rules{.done = {"COPY_RESTORED"}, .absent = {"COPY_UNKNOWN", "COPY_UNUSED"}};
   if (s.subcommand == "restore") return restore_in_each_tenant(context, rules, args);
+  rules.list = workflow::list_with_owners_of_copies;
   return for_each_tenant(context, rules, [&](const Context& tenant) { return purge_copy(tenant, args); });
 }
 

@@ -104,6 +104,12 @@ db::Sql<void> Confinement::check() {
   return watched_ ? session_.db().confining()->check(*layout_, *watched_) : db::Sql<void>{};
 }
 
+db::Sql<void> Confinement::require_own_schema() {
+  const db::TargetOptions& options = session_.options();
+  if (!options.is_tenant_schema) return {};
+  return session_.db().confining()->require_schema(migration::schema_of_tenant(options.application));
+}
+
 Result<migration::NamedObjects> Confinement::resolve(std::span<const migration::PlannedStep> steps) {
   std::set<std::string> names;
   for (const migration::PlannedStep& step : steps) {

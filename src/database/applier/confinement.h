@@ -29,6 +29,10 @@ class Confinement {
   db::Sql<void> watch();
   db::Sql<void> check();
 
+  // Deferred, at the end of every transaction, also without admit(). Once a tenant's schema has been dropped, the
+  // server finds the tables of its statements in the next schema of the search path, which may be the lead's.
+  db::Sql<void> require_own_schema();
+
  private:
   Result<migration::NamedObjects> resolve(std::span<const migration::PlannedStep> steps);
   [[nodiscard]] bool is_exempt(const migration::PlannedStep& step) const;

@@ -26,6 +26,9 @@ class Confining {
   // object depend on another tenant's. Triggers may write to shared tables.
   virtual Sql<void> watch(const migration::TenantLayout& layout) = 0;
   virtual Sql<void> check(const migration::TenantLayout& layout, const StepId& migration) = 0;
+
+  // Deferred. Fails, with an error that names the schema, if that no longer exists.
+  virtual Sql<void> require_schema(const std::string& schema) = 0;
 };
 
 }  // namespace syzygy::db

@@ -207,7 +207,7 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
       queries.push_back({compare_tables_sql(*visibility), {application_}});
     }
     queries.push_back({"select what from " + t("audit") +
-                           " where application = $1 and what in ($2, 'rebind', 'copied') order by seq + 0 desc limit 1",
+                           " where application = $1 and what in ($2, 'rebind') order by seq + 0 desc limit 1",
                        {application_, std::string(kLeadEntry)}});
   }
   auto all = db_.query_all(queries);

@@ -140,7 +140,7 @@ class Splitter {
       return draft_.refuse(
           draft_.up.first, "SPLIT_NOT_UNDERSTOOD",
           "the file has more than " + std::to_string(kSplitStatementsMax) + " statements, the limit for split",
-          {edit_fix("move the data statements to a separate migration")});
+          {edit_fix("divide the file into several migrations, and keep any data statements in one of their own")});
     }
     SYZYGY_TRY(check_characters());
     if (draft_.migration.up.stage && draft_.migration.up.text.contains(kGeneratedTag))

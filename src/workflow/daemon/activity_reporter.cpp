@@ -84,6 +84,11 @@ void write_activity(const activity::Tenants& tenants, v1::Tenants& out) {
   out.set_step(activity_text(tenants.step));
   out.set_work(static_cast<v1::Tenants::Work>(tenants.work));
   out.set_ended(tenants.ended);
+  if (!tenants.wait) return;
+  out.set_waiting_tenant(activity_text(tenants.wait->tenant));
+  if (tenants.wait->holder.empty()) return;
+  out.mutable_blocker()->set_pid(static_cast<std::int32_t>(tenants.wait->pid));
+  out.mutable_blocker()->set_holder(activity_text(tenants.wait->holder));
 }
 
 }  // namespace

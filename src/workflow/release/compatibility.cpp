@@ -6,6 +6,7 @@
 #include "base/name.h"
 #include "base/repeatable.h"
 #include "migration/source/order.h"
+#include "migration/source/step_identity.h"
 #include "round/compatibility.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/suggested_command.h"
@@ -39,8 +40,17 @@ std::string presence_command(const Config& config, std::vector<std::string> argu
   return migration::suggest(migration::suggested::kPresence, command_flags(config), arguments);
 }
 
-std::string advice_for_version(const Config& config) {
-  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+std::string advice_for_version(const Config& config, const StepId& step) {
+  const StepId id = migration::migration_id(step);
+  // A half-finished migration cannot be reverted, so that case comes first.
+  const bool may_be_half_finished = config.steps_files || id != step;
+  std::string advice =
+      may_be_half_finished
+          ? ". If only some steps of that migration are applied, take them back from a release that contains it: " +
+                migration::suggest(migration::suggested::kAbandon, command_flags(config), {id.value}) +
+                "\nOtherwise deploy"
+          : ". Deploy";
+  advice += " a release that contains that migration, or revert it first if it has a down migration";
   if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
   return advice;
 }
@@ -59,7 +69,7 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
            presence_command(config, {"gate", "--pause"});
   }
   const std::string file = escape_controls(std::string(repeatable_file(StepId{answer.step()})));
-  std::string advice = file.empty() ? advice_for_version(config) : advice_for_text(file);
+  std::string advice = file.empty() ? advice_for_version(config, StepId{answer.step()}) : advice_for_text(file);
   if (answer.release().empty()) return advice;
   advice += file.empty()
                 ? ". If it does not break this release, declare that: "

@@ -228,8 +228,13 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   ran_prefix_ = from_step + steps_.size() > plan.steps.size();
 
   applier::RunObserver observer = reporting_observer(context_.reporter, plan, migrations_.directory(), has_clients_);
+  std::size_t current = from_step;
+  const auto tell_round = [&](const applier::Progress& progress) {
+    session_->progress(to_proto(plan.steps[current].id.value, current, progress));
+  };
   observer.on_step = [&](std::size_t index) {
-    session_->progress(to_proto(plan.steps[index].id.value, index, applier::Progress{}));
+    current = index;
+    tell_round({});
   };
   observer.on_progress = [&](std::size_t index, const applier::Progress& progress) {
     report(plan.steps[index].id.value, index, progress);
@@ -237,9 +242,10 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
   const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
   GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
   VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
-  FleetTarget fleet(target, migrations_, request, [&](const migration::PlannedStep& step) {
+  const auto passes_gate = [&](const migration::PlannedStep& step) {
     return gated.allows(request.run.round, step, stop.token());
-  });
+  };
+  FleetTarget fleet(target, migrations_, request, passes_gate, tell_round);
   RowCountReporter row_counts(context_, migrations_.target());
   const auto summary = fleet.apply_steps(row_counts.added_to(observer), stop.token());
   const std::size_t steps_done = summary ? summary->index : summary.error().index;

@@ -1,10 +1,13 @@
 #include "workflow/tenants/combined.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>
 #include <utility>
 
+#include "base/repeatable.h"
+#include "migration/source/step_identity.h"
 #include "workflow/check/inspected_target.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/tenants/visit.h"
@@ -17,6 +20,28 @@ namespace {
 Result<history::Snapshot> snapshot_in_visit(const Context& tenant) {
   const auto target = SYZYGY_TRY(applier::open_target(tenant.config.database, target_options(tenant, Reach::kToRead)));
   return target->snapshot();
+}
+
+using TenantsByStep = std::map<std::string, std::vector<std::string>>;
+
+// `split` refuses a migration that any tenant has, although the lead's plan still lists it.
+void warn_of_tenants_ahead(const Context& context, const std::vector<migration::AppliedStep>& steps,
+                           const TenantsByStep& having) {
+  const std::string lead = visited_name(context.config);
+  std::optional<StepId> last_of_lead;
+  for (const migration::AppliedStep& step : steps) {  // the lead's come first
+    if (!repeatable_file(step.id).empty()) continue;
+    const StepId id = migration::migration_id(step.id);
+    const bool is_newer = !last_of_lead || migration::IdOrder{}(*last_of_lead, id);
+    const std::vector<std::string>& tenants = having.at(step.id.value);
+    if (is_newer && tenants.front() == lead) last_of_lead = id;
+    if (!is_newer || tenants.front() == lead) continue;
+    return context.reporter.warn(
+        "the lead lacks migration " + id.value + ", which is applied in " + tenant_names_text(tenants) +
+        ". Before you split or edit it, give it a down migration if it has none, and take it back: " +
+        migration::suggest(migration::suggested::kMigrate, command_flags(context.config),
+                           {"--revert-to", last_of_lead ? last_of_lead->value : "zero"}));
+  }
 }
 
 class RowCheckTotals {
@@ -60,7 +85,7 @@ class RowCheckTotals {
 Result<std::vector<migration::AppliedStep>> combined_history(const Context& context, DatabaseAccess::Applied where) {
   const bool needs_all = where == DatabaseAccess::Applied::kEverywhere;
   std::vector<migration::AppliedStep> steps;
-  std::map<std::string, std::size_t> having;
+  TenantsByStep having;
   std::size_t visited = 0;
   const auto add_history = [&](const Context& tenant) -> Result<void> {
     const auto snapshot = SYZYGY_TRY(snapshot_in_visit(tenant));
@@ -69,13 +94,16 @@ Result<std::vector<migration::AppliedStep>> combined_history(const Context& cont
       return std::unexpected(std::move(*refusal));
     ++visited;
     for (const migration::AppliedStep& step : history::applied_steps(snapshot)) {
-      if (++having[step.id.value] == 1) steps.push_back(step);
+      std::vector<std::string>& tenants = having[step.id.value];
+      if (tenants.empty()) steps.push_back(step);
+      tenants.push_back(visited_name(tenant.config));
     }
     return {};
   };
   SYZYGY_TRY(read_each_tenant(context, add_history));
   if (needs_all)
-    std::erase_if(steps, [&](const migration::AppliedStep& step) { return having[step.id.value] < visited; });
+    std::erase_if(steps, [&](const migration::AppliedStep& step) { return having[step.id.value].size() < visited; });
+  if (!needs_all && context.config.tenant.empty()) warn_of_tenants_ahead(context, steps, having);
   return steps;
 }
 

@@ -11,13 +11,15 @@
 #include "migration/source/step_identity.h"
 #include "workflow/run/rollback_advice.h"
 #include "workflow/tenants/guards.h"
+#include "workflow/tenants/lock_waits.h"
 #include "workflow/tenants/pass_lock.h"
-#include "workflow/tenants/visit.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
+
+constexpr std::size_t kNamedForRepairMax = 3;  // above this, repairing them one by one is tedious
 
 std::unexpected<Failure> fleet_failure(int code, std::string reason, std::string message) {
   return exit_with(code, failure(ErrorCode::kFailedPrecondition, std::move(reason), std::move(message)).error());
@@ -37,6 +39,17 @@ std::string pass_summary(const TenantsOutcome& outcome, bool reverts, std::size_
   if (!reverts) return fmt::format("applied in {} of {}", current, tenants);
   return fmt::format("reverted in {} of {}", changed, tenants) +
          (current > changed ? fmt::format("; {} needed no revert", current - changed) : "");
+}
+
+// Names depend on the other tenants, and the database of an unusable tenant may be listed under another alias.
+bool may_be_same_tenant(const Tenant& before, const Tenant& now) {
+  const bool may_share_database = before.database == now.database || before.unusable || now.unusable;
+  return before.name == now.name || (before.schema == now.schema && may_share_database);
+}
+
+// Otherwise its cause is elsewhere, as in a connection, another run or a backfill, and its own message has the advice.
+bool needs_repair(const Failure& failure) {
+  return failure.exit_code != kExitDatabase && failure.exit_code != kExitElsewhere && failure.exit_code != kExitGate;
 }
 
 }  // namespace
@@ -117,6 +130,7 @@ Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
   outcome_.total = census_.surveyed.size();
   outcome_.behind = 0;
   outcome_.failed.clear();
+  skipped_.failures.clear();
   ahead_.clear();
   step_ = pass.next != nullptr ? pass.next->step.id.value : "";
   // A tenant that fails after one deployment must not prevent the next, or a rollback, if that has no migrations.
@@ -124,6 +138,11 @@ Attempt<std::vector<Fleet::Due>> Fleet::find_due(const Pass& pass) {
   std::map<const SurveyedSteps*, Standing> standings;
   std::vector<Due> due;
   for (std::size_t i = 0; i < census_.surveyed.size(); ++i) {
+    if (const Tenant& listed = census_.list.tenants[i]; listed.unusable && pass.skips_unusable) {
+      ++outcome_.behind;
+      skipped_.failures.push_back({listed.name, {plan_exit_code(*listed.unusable), *listed.unusable}});
+      continue;
+    }
     const Surveyed& surveyed = census_.surveyed[i];
     const auto [known, is_first] = standings.try_emplace(surveyed.steps.get());
     if (is_first) known->second = goal->standing_of(*surveyed.steps);
@@ -164,7 +183,8 @@ Attempt<void> Fleet::catch_up(const Pass& pass) {
   if (!due.empty() && !is_sign_up()) SYZYGY_TRY(lock.take(context_, pass.stop));
   if (lock.has_waited() && !pass.stop.stop_requested()) due = SYZYGY_TRY(find_due(pass));
   if (!due.empty()) return visit_all(pass, due);
-  report_activity(outcome_.behind > 0);
+  // An earlier run may know more about a tenant that this one cannot read.
+  if (skipped_.failures.empty()) report_activity(outcome_.behind > 0);
   return {};
 }
 
@@ -179,7 +199,12 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     is_held = !gate;
     return gate;
   };
-  options.on_progress = [this](const Tenant& tenant, const applier::Progress& progress) {
+  TenantLockWaits lock_waits(pass.to_round, [this](std::optional<activity::TenantWait> wait) {
+    wait_ = std::move(wait);
+    report_activity();
+  });
+  options.on_progress = [&](const Tenant& tenant, const applier::Progress& progress) {
+    lock_waits.note(tenant, progress);
     if (activity_ && progress.backfill != nullptr) activity_->backfill(to_activity(*progress.backfill), tenant.name);
   };
   Follower follower(lead_, census_.list, pass, std::move(options));
@@ -189,7 +214,8 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
                                                 : "the lead's steps");
   const std::size_t steps_before = outcome_.steps_done;
   std::size_t changed = 0;
-  std::vector<FailedTenant> failed;
+  Visits visits;
+  std::vector<TenantFailure>& failed = visits.failures;
   bool is_text_refused = false;
   Attempt<void> ended;
   for (const Due& tenant : due) {
@@ -201,6 +227,7 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     log.begin_tenant(name, outcome_.total - outcome_.behind, outcome_.total);
     is_held = false;
     const Attempt<void> visited = pass.stop.stop_requested() ? interruption() : visit(follower, log, tenant.index);
+    lock_waits.end_wait();
     if (visited && tenant.is_behind) {
       --outcome_.behind;
       ++changed;
@@ -214,11 +241,13 @@ Attempt<void> Fleet::visit_all(const Pass& pass, const std::vector<Due>& due) {
     outcome_.failed.push_back(name);
     failed.push_back({name, visited.error()});
   }
+  // After a refused text, the pass has left out other tenants, so it must fail in any case.
+  if (ended && !failed.empty() && !is_text_refused && !is_sign_up()) forget_deleted(failed);
   report_activity();
   const bool has_news = !is_sign_up() && (outcome_.steps_done > steps_before || (!failed.empty() && !step_.empty()));
   log.end(has_news ? pass_summary(outcome_, reverts, changed) : "");
   if (!ended) return ended;
-  if (!failed.empty()) return std::unexpected(failure_of_tenants(failed));
+  if (!failed.empty()) return verdict(pass, visits);
   if (!gate) gate.error().error.message.insert(0, behind_text() + ": ");
   return gate;
 }
@@ -235,6 +264,46 @@ Attempt<void> Fleet::visit(Follower& follower, PassLog& log, std::size_t index) 
     if (!report.tables.empty()) outcome_.steps[tenant.name].push_back(std::move(report));
   }
   return followed.result;
+}
+
+// A tenant that has left the list since the pass began no longer holds the release.
+void Fleet::forget_deleted(std::vector<TenantFailure>& failures) {
+  const auto listed = list_tenants(context_);
+  if (!listed) return;
+  std::vector<std::string> deleted;
+  for (const Tenant& before : census_.list.tenants) {
+    const auto may_be_same = [&](const Tenant& now) { return may_be_same_tenant(before, now); };
+    if (std::ranges::count(outcome_.failed, before.name) == 0 || std::ranges::any_of(listed->tenants, may_be_same))
+      continue;
+    deleted.push_back(before.name);
+    std::erase(outcome_.failed, before.name);
+    std::erase_if(failures, [&](const TenantFailure& failed) { return failed.name == before.name; });
+  }
+  outcome_.total -= deleted.size();
+  outcome_.behind -= deleted.size();
+  if (!deleted.empty())
+    context_.reporter.info("skipped " + tenant_names_text(deleted) + ", which the tenants query no longer lists");
+}
+
+// REQUIRES: a tenant has failed.
+Attempt<void> Fleet::verdict(const Pass& pass, const Visits& visits) const {
+  Attempt<void> verdict = visits.verdict();
+  std::string& message = verdict.error().error.message;
+  // A tenant's own message says only that its transaction was rolled back.
+  if (pass.next == nullptr && !step_.empty()) {
+    const std::size_t current = outcome_.total - outcome_.behind;
+    message += "\nMigration " + step_ + " stays applied in the lead" +
+               (current > 0 ? " and in " + quantity(current, "other tenant") : "") + ".";
+  }
+  std::vector<std::string> to_repair;
+  for (const TenantFailure& failed : visits.failures) {
+    if (needs_repair(failed.failure)) to_repair.push_back(failed.name);
+  }
+  message += "\nNo later step has run. " +
+             (to_repair.empty() ? "Once the cause is resolved," : "Repair " + tenant_names_text(to_repair) + ", and") +
+             " rerun this command.";
+  if (to_repair.size() > kNamedForRepairMax) message += " Without --tenant, a command visits every tenant.";
+  return verdict;
 }
 
 // The lead has passed the release gate, so only an operator's pause still holds its step.
@@ -326,6 +395,7 @@ void Fleet::report_activity(bool is_left_to_post_deploy) {
   tenants.failed = static_cast<std::uint32_t>(outcome_.failed.size());
   tenants.failed_names = outcome_.failed;
   tenants.step = step_;
+  tenants.wait = wait_;
   tenants.work = is_left_to_post_deploy ? activity::Tenants::Work::kPostDeploy : tenants_work_of(context_.config);
   activity_->tenants(std::move(tenants));
 }

@@ -14,6 +14,7 @@
 #include "workflow/tenants/census.h"
 #include "workflow/tenants/follower.h"
 #include "workflow/tenants/pass_log.h"
+#include "workflow/tenants/visit.h"
 
 namespace syzygy::workflow {
 
@@ -35,8 +36,10 @@ class Fleet final : public Followers {
   [[nodiscard]] Attempt<void> require_no_revert() const;
   // Fails if a tenant of the last pass would skip the step, because it began with a later Flyway baseline.
   [[nodiscard]] Attempt<void> require_no_baseline_above(const Step& next) const;
-  // Of the tenants that have steps which the lead lacks.
+  // Warns about the tenants that have steps which the lead lacks.
   void warn_of_surplus() const;
+  // The unusable tenants that the last pass has skipped. They count as behind.
+  [[nodiscard]] const Visits& skipped() const { return skipped_; }
   // Whether this process only waits for others.
   bool is_observer();
 
@@ -71,6 +74,8 @@ class Fleet final : public Followers {
   Attempt<std::vector<Due>> find_due(const Pass& pass);
   Attempt<void> visit_all(const Pass& pass, const std::vector<Due>& due);
   Attempt<void> visit(Follower& follower, PassLog& log, std::size_t index);
+  void forget_deleted(std::vector<TenantFailure>& failures);
+  [[nodiscard]] Attempt<void> verdict(const Pass& pass, const Visits& visits) const;
   Attempt<void> check_pause();
   [[nodiscard]] std::unexpected<Failure> interruption() const;
   void report_activity(bool is_left_to_post_deploy = false);
@@ -81,7 +86,9 @@ class Fleet final : public Followers {
   Lead& lead_;
   std::optional<ActivityReporter> activity_;  // only for a coordinated run
   Census census_;
-  std::string step_;  // that the pass is about
+  Visits skipped_;
+  std::optional<activity::TenantWait> wait_;
+  std::string step_;  // the step that the pass applies; empty if there are several
   std::vector<std::string> ahead_;
   StepId first_surplus_;  // of the first of those tenants
   TenantsOutcome outcome_;

@@ -34,12 +34,13 @@ std::string take_back_advice(const Config& config, const std::vector<migration::
 }  // namespace
 
 FleetTarget::FleetTarget(applier::StepTarget& lead, Migrations& migrations, const applier::RunRequest& request,
-                         AskGate ask_gate)
+                         AskGate ask_gate, applier::OnProgress to_round)
     : lead_(lead),
       migrations_(migrations),
       fleet_(migrations.fleet()),
       request_(request),
-      ask_gate_(std::move(ask_gate)) {}
+      ask_gate_(std::move(ask_gate)),
+      to_round_(std::move(to_round)) {}
 
 std::expected<applier::RunSummary, TenantsNotReady> FleetTarget::apply_steps(const applier::RunObserver& observer,
                                                                              const std::stop_token& stop) {
@@ -126,7 +127,7 @@ Attempt<void> FleetTarget::apply_before_lead(const migration::PlannedStep& step,
 
 // Gives every tenant the lead's steps, and also `next` unless that is null.
 Attempt<void> FleetTarget::catch_up(const migration::PlannedStep* next, const std::stop_token& stop) {
-  return fleet_->catch_up({.run = &run_, .next = next, .stop = stop});
+  return fleet_->catch_up({.run = &run_, .next = next, .stop = stop, .to_round = to_round_});
 }
 
 bool FleetTarget::precedes_pre_deploy(const Step& step) const {

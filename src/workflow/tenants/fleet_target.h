@@ -30,8 +30,9 @@ class FleetTarget final : private applier::StepTarget {
   // Asks the release gate whether the lead may begin a step. If it may not, the gate has ended the run.
   using AskGate = std::function<bool(const migration::PlannedStep&)>;
 
+  // `to_round` gets the lock waits of the tenants. A run without the daemon passes neither function.
   FleetTarget(applier::StepTarget& lead, Migrations& migrations, const applier::RunRequest& request,
-              AskGate ask_gate = {});
+              AskGate ask_gate = {}, applier::OnProgress to_round = {});
 
   // Works like applier::apply_steps(). The summary describes only the lead.
   std::expected<applier::RunSummary, TenantsNotReady> apply_steps(const applier::RunObserver& observer,
@@ -64,6 +65,7 @@ class FleetTarget final : private applier::StepTarget {
   const applier::RunRequest& request_;
   const history::RunInfo& run_ = request_.run;
   AskGate ask_gate_;
+  applier::OnProgress to_round_;
   std::optional<Failure> obstacle_;  // why apply_step() has cancelled its step; apply_steps() returns it
 };
 

@@ -167,7 +167,8 @@ Attempt<void> Follower::take_turns(Visit& visit) {
     const auto goal = SYZYGY_TRY(current_goal());
     auto migrations = SYZYGY_TRY(from_plan(open_tenant_to_apply(visit.context, *goal)));
     applier::Target& target = migrations.target();
-    const TenantClaim claim = SYZYGY_TRY(claim_tenant(visit.context, target, visit.token, options_.policy, pass_.stop));
+    const TenantClaim claim = SYZYGY_TRY(claim_tenant(visit.context, target, visit.token, options_.policy, pass_.stop,
+                                                      std::bind_front(options_.on_progress, std::cref(visit.tenant))));
     visit.token = claim.run.token;
     const Attempt<Turn> turn = take_turn(visit, migrations, claim, *goal);
     std::ranges::move(step_reports(target), std::back_inserter(visit.followed.reports));

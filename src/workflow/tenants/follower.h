@@ -26,6 +26,8 @@ struct Pass {
   const history::RunInfo* run = nullptr;         // the claim on the lead, if this process is its applier
   const migration::PlannedStep* next = nullptr;  // a step that the lead has yet to take
   std::stop_token stop = {};
+  applier::OnProgress to_round = {};  // tells the run's round of a tenant's lock wait; empty without a round
+  bool skips_unusable = false;        // no step depends on the pass, so a tenant that cannot be read does not fail it
 
   [[nodiscard]] std::optional<Step> next_step() const {
     return next == nullptr ? std::nullopt : std::optional(next->step);

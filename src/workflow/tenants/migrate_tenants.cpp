@@ -89,7 +89,7 @@ class FleetRun {
     }
     // It may come from syzygy.toml, so a refusal could stop every sign-up.
     if (!config_.to.empty()) context_.reporter.warn("--to has no effect with --tenant, which applies the lead's steps");
-    SYZYGY_TRY(catch_up());
+    SYZYGY_TRY(catch_up(false));
     ended_.steps_done = fleet_.outcome().steps_done;
     ended_.by_this_process = ended_.steps_done > 0;
     ended_.outcome = ended_.by_this_process ? Outcome::kApplied : Outcome::kNothingPending;
@@ -122,9 +122,12 @@ class FleetRun {
     lead_.forget();  // the run may have recorded steps ahead
     SYZYGY_TRY(from_plan(lead_.refresh(nullptr)));
     publish();
-    if (!was_level || lead_state() != before) SYZYGY_TRY(catch_up_at_end());
+    // A pre-deploy step has reached every tenant before the lead. After any other, an unusable tenant may lack it.
+    const bool is_nothing_due = config_.revert_to.empty() && (config_.pre_deploy || lead_state() == before);
+    if (!was_level || lead_state() != before) SYZYGY_TRY(catch_up_at_end(is_nothing_due));
     if (args_.checks_rollout && client != nullptr) settle_lost_round(client);
     summarize();
+    warn_of_skipped();
     fleet_.warn_of_surplus();
     attend_to_all_copies(client.get());
     return await_replicas();
@@ -155,31 +158,31 @@ class FleetRun {
     expire_tenant_copies(context_, fleet_.list(), [&] { return !may_be_paused(context_, client); });
   }
 
-  // False: the tenants have to wait, which is no reason to withhold this region's vote.
+  // Returns false if the tenants have to wait, which is no reason to withhold this region's vote.
   Attempt<bool> complete_earlier_run() {
     if (args_.break_glass && args_.ignore_gate && lead_.unfinished_revert()) {
       SYZYGY_TRY(from_plan(lead_.announce(nullptr, std::nullopt)));
       SYZYGY_TRY(from_plan(lead_.refresh(nullptr)));
     }
     SYZYGY_TRY(fleet_.require_no_revert());
-    const Attempt<void> levelled = catch_up();
+    const Attempt<void> levelled = catch_up(true);
     if (!levelled && !is_postponed(levelled.error())) return std::unexpected(levelled.error());
     SYZYGY_TRY(fleet_.require_no_revert());
     return levelled.has_value();
   }
 
   // The lead's success says nothing about the tenants that are to follow it, or were listed or restored since.
-  Attempt<void> catch_up_at_end() {
+  Attempt<void> catch_up_at_end(bool skips_unusable) {
     const bool may_stay_pending =
         !config_.pre_deploy && (config_.exits_when_pending || ended_.outcome == Outcome::kVoted);
-    Attempt<void> levelled = catch_up();
+    Attempt<void> levelled = catch_up(skips_unusable);
     const auto awaits_others = [&] {
       return !levelled && levelled.error().error.reason == kTenantsBehind && !may_stay_pending;
     };
     while (awaits_others() && !deadline_.over() && db::pause(kObserveTenantsEvery, context_.quit)) {
       context_.reporter.set_status("waiting for another region to migrate the tenants");
       context_.reporter.tick();
-      levelled = catch_up();
+      levelled = catch_up(skips_unusable);
     }
     context_.reporter.set_status("");
     if (levelled || !may_stay_pending || !is_postponed(levelled.error())) return levelled;
@@ -194,7 +197,18 @@ class FleetRun {
     return fleet_.outcome().failed.empty() && (reason == kTenantsPaused || reason == kTenantsBehind);
   }
 
-  Attempt<void> catch_up() { return fleet_.catch_up({.stop = context_.quit}); }
+  Attempt<void> catch_up(bool skips_unusable) {
+    return fleet_.catch_up({.stop = context_.quit, .skips_unusable = skips_unusable});
+  }
+
+  void warn_of_skipped() const {
+    const Attempt<void> skipped = fleet_.skipped().verdict();
+    if (skipped) return;
+    context_.reporter.warn(
+        "skipped " + skipped.error().error.message +
+        "\nA skipped tenant may lack migrations, and holds the next one. Once it is usable, rerun this "
+        "command.");
+  }
 
   // Best effort, because a region may be unable to write. An applier does it before each step.
   void publish() {
@@ -209,9 +223,9 @@ class FleetRun {
       ended_.by_this_process = true;
       ended_.message = count_text(tenants.steps_done, !config_.revert_to.empty()) + " in tenants, and none in the lead";
     }
-    if (config_.pre_deploy && tenants.behind > 0) {
-      ended_.message +=
-          "\nThe next --post-deploy completes a step of the lead in " + quantity(tenants.behind, "tenant") + ".";
+    const std::size_t left = tenants.behind - fleet_.skipped().failures.size();
+    if (config_.pre_deploy && left > 0) {
+      ended_.message += "\nThe next --post-deploy completes a step of the lead in " + quantity(left, "tenant") + ".";
     }
   }
 

@@ -2,17 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-
 #include "base/join.h"
-#include "workflow/tenants/visit.h"
 
 namespace syzygy::workflow {
-namespace {
-
-constexpr std::size_t kTenantErrorsShownMax = 3;
-
-}  // namespace
 
 void PassLog::begin_tenant(const std::string& name, std::size_t level, std::size_t total) {
   prefix_ = "tenant " + name + ": ";
@@ -50,21 +42,6 @@ void PassLog::warn(const std::string& line) {
   } else if (admits(warnings_.size())) {
     reporter_.warn(prefix_ + line);
   }
-}
-
-Failure failure_of_tenants(const std::vector<FailedTenant>& failed) {
-  std::string message;
-  std::vector<std::string> names;
-  for (const FailedTenant& tenant : failed) {
-    if (names.size() < kTenantErrorsShownMax)
-      message += "tenant " + tenant.name + ": " + tenant.failure.error.message + "\n";
-    names.push_back(tenant.name);
-  }
-  message += "No later step has run. Repair " + tenant_names_text(names) + ", and rerun this command.";
-  if (failed.size() > kTenantErrorsShownMax) message += " Without --tenant, a command visits every tenant.";
-  Failure failure = failed.front().failure;
-  failure.error.message = std::move(message);
-  return failure;
 }
 
 }  // namespace syzygy::workflow

@@ -3,7 +3,6 @@
 
 #include <set>
 #include <string>
-#include <vector>
 
 #include "db/pacing.h"
 #include "workflow/failure.h"
@@ -41,13 +40,5 @@ class PassLog final : public Reporter {
   db::Deadline next_line_{kLineEvery};
   db::Deadline next_progress_{kLineEvery};
 };
-
-struct FailedTenant {
-  std::string name;
-  Failure failure;
-};
-
-// It has the exit code of the first. REQUIRES: there is one.
-Failure failure_of_tenants(const std::vector<FailedTenant>& failed);
 
 }  // namespace syzygy::workflow

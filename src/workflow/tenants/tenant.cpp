@@ -13,6 +13,7 @@
 #include "base/name.h"
 #include "base/shell.h"
 #include "base/text.h"
+#include "migration/tenants/boundary.h"
 #include "workflow/pending/migrations.h"
 #include "workflow/tenants/tenant_query.h"
 #include "workflow/tenants/tenant_url.h"
@@ -195,7 +196,7 @@ class TenantLister {
     }
     auto shard = SYZYGY_TRY(shard_address(database));
     auto schemas = read_shard_schemas(lead_, shard.url, shard.password_command);
-    if (!schemas) schemas.error().message += "\nFor this tenant, " + shard_variable(database) + " replaces --database.";
+    if (!schemas) schemas.error().message += "\nFor this shard, " + shard_variable(database) + " replaces --database.";
     shard.database = SYZYGY_TRY(std::move(schemas));
     return shard;
   }
@@ -204,7 +205,7 @@ class TenantLister {
     const std::string& of_lead = lead_.config.application;
     if (tenant.schema == lead_schema_) return of_lead;
     // A tenant that is called like the lead's application, or like any other, must not share its history.
-    const std::string substitute = "tenant://" + tenant.schema;
+    const std::string substitute = std::string(migration::kTenantApplicationPrefix) + tenant.schema;
     const auto& schemas = database.schema_by_application;
     const bool is_taken =
         tenant.schema == of_lead || (schemas.contains(tenant.schema) && schemas.at(tenant.schema) != tenant.schema);

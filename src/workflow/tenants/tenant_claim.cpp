@@ -10,14 +10,18 @@
 namespace syzygy::workflow {
 
 Attempt<TenantClaim> claim_tenant(const Context& tenant, applier::Target& target, Token seen,
-                                  applier::BlockedPolicy policy, const std::stop_token& stop) {
+                                  applier::BlockedPolicy policy, const std::stop_token& stop,
+                                  const applier::OnProgress& on_progress) {
   applier::ClaimRequest request;
   request.incarnation = random_incarnation();
   request.round = RoundId{std::string(tenant.config.local ? history::kLocalRoundPrefix : "") + kTenantRoundTag +
                           request.incarnation.value};
   request.policy = policy;
   request.wait_max = database_wait_limit(tenant.config);
-  const auto say = [&](const applier::Progress& progress) { report_progress(tenant.reporter, "", progress); };
+  const auto say = [&](const applier::Progress& progress) {
+    report_progress(tenant.reporter, "", progress);
+    if (on_progress) on_progress(progress);
+  };
   const db::Deadline deadline(request.wait_max);
   do {
     request.token = Token{seen.value + 1};

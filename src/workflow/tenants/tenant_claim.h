@@ -19,9 +19,10 @@ struct TenantClaim {
   history::Snapshot snapshot;
 };
 
-// `seen` is the last token that the caller knows. REQUIRES: prepare().
+// `seen` is the last token that the caller knows. `on_progress` also gets the waits. REQUIRES: prepare().
 Attempt<TenantClaim> claim_tenant(const Context& tenant, applier::Target& target, Token seen,
-                                  applier::BlockedPolicy policy, const std::stop_token& stop);
+                                  applier::BlockedPolicy policy, const std::stop_token& stop,
+                                  const applier::OnProgress& on_progress = {});
 // Best effort: a claim that stays open costs the next applier a visit. It does nothing if another has replaced it.
 void close_claim(applier::Target& target, const history::RunInfo& run);
 bool has_open_claim(const history::Snapshot& snapshot);

@@ -6,9 +6,14 @@
 #include <utility>
 
 #include "base/join.h"
+#include "base/name.h"
 #include "db/shared_sql.h"
 #include "dropped/copies.h"
+#include "migration/tenants/boundary.h"
 #include "workflow/run/dropped_data.h"
+#include "workflow/tenants/lead.h"
+#include "workflow/tenants/tenant_claim.h"
+#include "workflow/tenants/visit.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -34,20 +39,98 @@ Result<std::set<std::string>> applications_with_copies(const Context& context, c
   return applications;
 }
 
-// Visits the tenants that have a copy for which the SQL condition holds, without a connection to any other.
-void visit_owners_of_copies(const Context& lead, const TenantList& list, const std::string& condition,
+struct FenceOwner {
+  std::string target;
+  bool has_followed = false;  // it has taken a step as the tenant of some lead
+};
+using FenceOwners = std::map<std::string, FenceOwner>;  // by application
+
+Result<FenceOwners> read_fence_owners(const Context& context) {
+  const auto session = SYZYGY_TRY(open_session(context));
+  return session->with_retries<FenceOwners>("find the unlisted tenants", [&]() -> db::Sql<FenceOwners> {
+    db::Driver& db = session->db();
+    FenceOwners owners;
+    if (!SYZYGY_TRY(db.find_own_tables(false)).has_target) return owners;
+    const auto rows = SYZYGY_TRY(db.query("select application, target, application in (select application from " +
+                                              db.table("history") + " where pg_catalog.strpos(round, $1) > 0) from " +
+                                              db.table("fence"),
+                                          {kTenantRoundTag}));
+    for (const db::Row& row : rows) owners[row[0]] = {row[1], row[2] == "t"};
+    return owners;
+  });
+}
+
+// Finds the tenants that have a copy for which an SQL condition holds, with one query in each database.
+class CopyOwners {
+ public:
+  // `list` must be complete. It warns of a database that it cannot read, unless its tenants are already unusable.
+  CopyOwners(const Context& lead, const TenantList& list, std::string condition)
+      : lead_(lead), list_(list), condition_(std::move(condition)) {
+    const Config& config = lead.config;
+    std::map<std::string, Tenant> entrances{{"",
+                                             {.name = kLeadTenant,
+                                              .schema = list.lead_schema,
+                                              .application = config.application,
+                                              .url = config.database,
+                                              .password_command = config.password_command}}};
+    for (const Tenant& tenant : list.tenants) {
+      if (!tenant.unusable) entrances.try_emplace(tenant.database, tenant);
+    }
+    for (const auto& [database, entrance] : entrances) {
+      if (lead.quit.stop_requested()) return;
+      if (const auto read = read_database_of(entrance); !read)
+        lead.reporter.warn(tenant_names_text({entrance.name}) + ": " + read.error().message);
+    }
+  }
+
+  std::vector<Tenant> listed;
+  std::vector<Tenant> unlisted;  // each has the URL of another schema in its database
+
+ private:
+  Result<void> read_database_of(const Tenant& entrance) {
+    const Config config = SYZYGY_TRY(tenant_config(lead_.config, entrance));
+    auto applications = SYZYGY_TRY(applications_with_copies(lead_.with(config), condition_));
+    applications.erase(entrance.database.empty() ? lead_.config.application : "");
+    for (const Tenant& tenant : list_.tenants) {
+      if (!tenant.unusable && tenant.database == entrance.database && applications.erase(tenant.application) > 0)
+        listed.push_back(tenant);
+    }
+    if (applications.empty()) return {};
+    if (!target_) target_ = SYZYGY_TRY(read_fence_owners(lead_))[lead_.config.application].target;
+    const auto owners = SYZYGY_TRY(read_fence_owners(lead_.with(config)));
+    for (const auto& [application, owner] : owners) {
+      // A development database has no target names.
+      const bool was_tenant = owner.target == *target_ && (!target_->empty() || owner.has_followed);
+      if (was_tenant && applications.contains(application)) add_unlisted(entrance, application);
+    }
+    return {};
+  }
+
+  void add_unlisted(Tenant tenant, const std::string& application) {
+    const bool is_called_like_lead = application == lead_.config.application;
+    tenant.application = application;
+    tenant.schema = is_called_like_lead ? list_.lead_schema : migration::schema_of_tenant(application);
+    tenant.name = escape_controls(is_called_like_lead ? tenant.database : tenant.schema);
+    // A tenant that has moved to another shard has left its copies behind.
+    const auto has_name = [&](const Tenant& other) { return other.name == tenant.name; };
+    if (std::ranges::any_of(list_.tenants, has_name) || std::ranges::any_of(unlisted, has_name))
+      tenant.name += " (formerly in " + (tenant.database.empty() ? "the lead's database" : tenant.database) + ")";
+    unlisted.push_back(std::move(tenant));
+  }
+
+  const Context& lead_;
+  const TenantList& list_;
+  const std::string condition_;
+  std::optional<std::string> target_;  // the lead's, once it is needed
+};
+
+void visit_owners_of_copies(const Context& lead, const std::vector<Tenant>& owners,
                             const std::function<Result<void>(const Context&, const std::string& schema)>& visit) {
-  std::map<std::string, std::set<std::string>> owners;  // by database
-  const auto visit_if_owner = [&](const Tenant& tenant) -> Result<void> {
-    const Config config = SYZYGY_TRY(tenant_config(lead.config, tenant));
-    const auto [database, is_first] = owners.try_emplace(tenant.database);
-    if (is_first) database->second = SYZYGY_TRY(applications_with_copies(lead.with(config), condition));
-    return database->second.contains(tenant.application) ? visit(lead.with(config), tenant.schema) : Result<void>{};
-  };
-  for (const Tenant& tenant : list.tenants) {
+  for (const Tenant& tenant : owners) {
     if (lead.quit.stop_requested()) return;
-    if (const auto visited = visit_if_owner(tenant); !visited)
-      lead.reporter.warn("tenant " + tenant.name + ": " + visited.error().message);
+    const auto config = tenant_config(lead.config, tenant);
+    const auto visited = config ? visit(lead.with(*config), tenant.schema) : std::unexpected(config.error());
+    if (!visited) lead.reporter.warn("tenant " + tenant.name + ": " + visited.error().message);
   }
 }
 
@@ -65,17 +148,45 @@ RestoreOffer without_own_schema(RestoreOffer offer, const std::string& schema) {
 
 }  // namespace
 
+Result<TenantList> list_with_owners_of_copies(const Context& lead) {
+  const std::string& selected = lead.config.tenant;
+  Result<TenantList> as_listed = list_tenants(lead);
+  const bool may_be_unlisted = as_listed ? selected.empty() : as_listed.error().reason == "TENANT_UNKNOWN";
+  if (!may_be_unlisted) return as_listed;
+  Config of_all = lead.config;
+  of_all.tenant.clear();
+  const Context context = lead.with(of_all);
+  TenantList list = SYZYGY_TRY(selected.empty() ? as_listed : list_tenants(context));
+  std::vector<Tenant> unlisted = CopyOwners(context, list, "true").unlisted;
+  if (!selected.empty()) {
+    std::erase_if(unlisted, [&](const Tenant& tenant) { return tenant.name != selected; });
+    list.tenants.clear();
+  }
+  if (unlisted.empty()) return as_listed;
+  std::vector<std::string> names;
+  for (Tenant& tenant : unlisted) {
+    names.push_back(tenant.name);
+    list.tenants.push_back(std::move(tenant));
+  }
+  lead.reporter.info("the tenants query no longer lists " + tenant_names_text(names) +
+                     ", whose copies stay until they expire or are purged");
+  return list;
+}
+
 void expire_tenant_copies(const Context& lead, const TenantList& list, const std::function<bool()>& may_remove) {
   std::size_t cleared = 0;
   bool is_allowed = true;
-  visit_owners_of_copies(lead, list, kMayHaveExpired, [&](const Context& tenant, const std::string&) -> Result<void> {
+  const auto expire = [&](const Context& tenant, const std::string&) -> Result<void> {
     is_allowed = is_allowed && may_remove();
     if (!is_allowed) return {};
     auto session = SYZYGY_TRY(open_impatient_session(tenant));
     const auto removed = SYZYGY_TRY(dropped::remove_expired_copies(session));
     if (!removed.empty()) ++cleared;
     return {};
-  });
+  };
+  const CopyOwners owners(lead, list, kMayHaveExpired);
+  visit_owners_of_copies(lead, owners.listed, expire);
+  visit_owners_of_copies(lead, owners.unlisted, expire);
   if (cleared > 0) lead.reporter.info("removed the expired copies of " + quantity(cleared, "tenant"));
 }
 
@@ -91,7 +202,7 @@ void offer_tenant_restores(const Context& lead, const TenantList& list,
     return {};
   };
   if (const auto offered = offer_new(lead, list.lead_schema); !offered) lead.reporter.warn(offered.error().message);
-  visit_owners_of_copies(lead, list, "true", offer_new);
+  visit_owners_of_copies(lead, CopyOwners(lead, list, "true").listed, offer_new);
 }
 
 }  // namespace syzygy::workflow

@@ -75,7 +75,7 @@ Result<bool> is_marked_as_lead(db::Driver& database, const std::string& applicat
   constexpr std::string_view kLeadsOfTarget = R"sql(
 select other.application from {0} own join {0} other on other.application = $1 or other.target = nullif(own.target, '')
 where own.application = $1 and other.application in (select application from {1} group by 1
-  having max(seq) filter (where what = $2) = max(seq) filter (where what in ($2, 'rebind', 'copied')))
+  having max(seq) filter (where what = $2) = max(seq) filter (where what in ($2, 'rebind')))
 order by other.application <> $1)sql";
   if (!database.find_own_tables(false).value_or(db::Catalog::Found{}).has_target) return false;
   const auto leads = database.query(fmt::format(kLeadsOfTarget, database.table("fence"), database.table("audit")),

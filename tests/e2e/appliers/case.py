@@ -7,11 +7,14 @@ from contextlib import ExitStack, closing
 
 from ..support.daemon import Daemon
 from ..support.postgres import Postgres
+from . import tenant_tools
 from .scene import Scene
 from .table import Row
+from .tenants import TenantScene
 from .tools import Cli, Django, PlainDjango, Psql
 
 TOOLS = {"cli": Cli, "django": Django, "psql": Psql, "plain_django": PlainDjango}  # by the field of a row
+TENANT_TOOLS = {"cli": tenant_tools.Cli, "django": tenant_tools.Django, "psql": tenant_tools.Psql, "plain_django": tenant_tools.PlainDjango}
 
 
 class RowsTest(unittest.TestCase):
@@ -37,7 +40,8 @@ def _test_of(row: Row, tool: str) -> Callable[[RowsTest], None]:
         if self.version < row.since:
             self.skipTest(f"it needs PostgreSQL {row.since}")
         with ExitStack() as cleanup:
-            scene = Scene(self.server, self.daemon, TOOLS[tool], row.change, cleanup)
+            kind, tools = (TenantScene, TENANT_TOOLS) if row.has_tenants else (Scene, TOOLS)
+            scene = kind(self.server, self.daemon, tools[tool], row.change, cleanup)
             try:
                 row.condition(scene)
                 self.assertEqual(scene.outcome().name, getattr(row, tool).name)

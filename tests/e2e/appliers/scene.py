@@ -37,7 +37,7 @@ class Scene:
 
     def __init__(self, server: Postgres, daemon: Daemon, tool: type[Tool], change: Change, cleanup: ExitStack) -> None:
         number = next(_numbers)
-        self.server, self.cleanup, self._change = server, cleanup, change
+        self.server, self.daemon, self.cleanup, self._change = server, daemon, cleanup, change
         self.database, self.owner, self._application = f"scene_{number}", f"owner_{number}", f"application_{number}"
         server.administer(f"CREATE ROLE {self.owner} LOGIN; CREATE ROLE {self._application} LOGIN IN ROLE {self.owner}")
         server.administer(f"CREATE DATABASE {self.database} OWNER {self.owner} STRATEGY FILE_COPY")
@@ -49,8 +49,11 @@ class Scene:
         self.harm = Outcome.HOLDS
         base = self.tool.start(Options())
         assert base.wait() == 0, base.output()
-        self.execute(ROWS)
+        self._populate()
         self.tool.write(change)
+
+    def _populate(self) -> None:
+        self.execute(ROWS)
 
     # ---- the database
 

@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from . import changes, conditions
+from . import changes, conditions, tenants
 from .changes import Change
 from .conditions import Condition
 from .scene import Outcome
@@ -24,6 +24,7 @@ class Row(NamedTuple):
     variant: str = ""  # tells the rows of one condition apart
     is_ordinary: bool = True  # the condition counts towards the minimum that each applier must hold in
     since: int = 0  # the first major version of PostgreSQL that has the condition
+    has_tenants: bool = False  # the tools are those of tenant_tools.py
 
 
 def _row(name: str, condition: Condition, change: Change, *outcomes: Outcome, **more: object) -> Row:
@@ -33,6 +34,10 @@ def _row(name: str, condition: Condition, change: Change, *outcomes: Outcome, **
 
 def _further(name: str, condition: Condition, change: Change, *outcomes: Outcome, **more: object) -> Row:
     return _row(name, condition, change, *outcomes, is_ordinary=False, **more)
+
+
+def _of_tenants(name: str, condition: Condition, change: Change, *outcomes: Outcome, **more: object) -> Row:
+    return _further(name, condition, change, *outcomes, has_tenants=True, **more)
 
 
 # The outcomes are those of the CLI, the Django package, psql and plain Django.
@@ -103,6 +108,21 @@ SCHEMAS = [
     _row("a partitioned table: type", conditions.quiet, changes.PARTITIONED_TYPE, HOLDS, HOLDS, HOLDS, HOLDS),
     _row("an index on a partitioned table", conditions.writes_during_build, changes.PARTITIONED_INDEX, HOLDS, HOLDS, BLOCKS, BLOCKS),
 ]
+
+TENANTS = [
+    _of_tenants("a function with a fixed path", tenants.refused_for_a_marker, tenants.FIXED_PATH, GIVES_UP, GIVES_UP, MISLEADS, MISLEADS,
+                reason="Both appliers refuse a function that would use the tables of `public` in every tenant."),
+    _of_tenants("a test of the catalog: by name", tenants.refused_for_a_marker, tenants.TEST_BY_NAME, GIVES_UP, GIVES_UP, MISLEADS, MISLEADS,
+                reason="Both appliers refuse a block that would change only the first tenant."),
+    _of_tenants("a test of the catalog: in the own schema", conditions.quiet, tenants.TEST_IN_OWN_SCHEMA, HOLDS, HOLDS, HOLDS, HOLDS),
+    _of_tenants("a tenant without a schema: nothing pending", tenants.listed_after_the_release, tenants.COLUMN, HOLDS, HOLDS, GIVES_UP, GIVES_UP),
+    _of_tenants("a tenant without a schema: a migration", tenants.listed_before_the_release, tenants.COLUMN, GIVES_UP, HOLDS, GIVES_UP, GIVES_UP,
+                reason="The CLI takes every listed tenant to be in use. django-tenants commits a tenant's row before it creates the schema."),
+    _of_tenants("a tenant is deleted during a release", tenants.deleted_during_the_release, tenants.COLUMN, HOLDS, HOLDS, GIVES_UP, GIVES_UP),
+    _of_tenants("a tenant waits for a lock: in a release", tenants.lock_wait_in_a_release, tenants.COLUMN, HOLDS, HOLDS, BLOCKS, BLOCKS),
+    _of_tenants("a tenant waits for a lock: catching up", tenants.lock_wait_while_catching_up, tenants.COLUMN, HOLDS, HOLDS, BLOCKS, BLOCKS),
+    _of_tenants("a deleted tenant has a copy", tenants.deleted_after_a_drop, tenants.DROP, HOLDS, HOLDS, HOLDS, HOLDS),
+]
 # fmt: on
 
-ROWS = [*VACUUM, *UPGRADES, *TRAFFIC, *SETTINGS, *INTERRUPTIONS, *SCHEMAS]
+ROWS = [*VACUUM, *UPGRADES, *TRAFFIC, *SETTINGS, *INTERRUPTIONS, *SCHEMAS, *TENANTS]

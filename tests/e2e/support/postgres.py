@@ -185,8 +185,12 @@ class Postgres:
     def kill(self) -> None:
         self._process.stop(signal.SIGKILL)
 
+    def stop(self) -> None:
+        """A fast shutdown."""
+        self._process.stop(signal.SIGINT)
+
     def start(self) -> None:
-        """Again, after it was killed: on its port, with its data."""
+        """Again, after it was stopped or killed: on its port, with its data."""
 
         def serves() -> bool:
             self._process = self._serve(_binaries())

@@ -13,7 +13,7 @@ from collections import Counter, deque
 
 import psycopg
 
-from .trial import episodes_of, play
+from .trial import episodes_of, lead_of, play
 
 ENTRIES_SHOWN = 30
 
@@ -35,7 +35,7 @@ def main() -> int:
     for seed in range(arguments.seed, arguments.seed + arguments.fleets):
         last: deque[str] = deque(maxlen=ENTRIES_SHOWN)
         episodes = episodes_of(seed)
-        print(f"seed {seed}:", "; ".join(map(str, episodes)), flush=True)
+        print(f"seed {seed}, lead {lead_of(seed)}:", "; ".join(map(str, episodes)), flush=True)
         try:
             happened += play(seed, episodes, arguments.tenants, print if arguments.verbose else last.append)
         except (AssertionError, psycopg.Error, subprocess.SubprocessError) as broken:

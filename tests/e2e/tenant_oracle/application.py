@@ -8,6 +8,7 @@ from pathlib import Path
 
 from ..support.processes import wait_until
 from ..tenants.fleet import Fleet
+from .instance import RECONNECT
 from .ledger import Execute, Ledger, Rows
 from .releases import Release
 
@@ -29,6 +30,9 @@ class Instance:
         answer: Rows | str = self._socket.recv()
         assert not isinstance(answer, str), f"a request of {self.release.name} has failed in {tenant}: {answer}"
         return answer
+
+    def reconnect(self) -> None:
+        self._socket.send(RECONNECT)
 
     def stop(self) -> None:
         with self._socket:
@@ -77,6 +81,12 @@ class Application:
     def close_tenant(self, tenant: str) -> Ledger:
         with self.lock:
             return self.ledgers.pop(tenant)
+
+    def reconnect(self) -> None:
+        """After the restart of a server."""
+        with self.lock:
+            for instance in self.instances:
+                instance.reconnect()
 
     def insert_old_rows(self) -> None:
         with self.lock:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from ..support.processes import BOUND, Process, wait_until
 from ..support.relay import Chunk, Relay
-from ..tenants.fleet import LEAD, Fleet
+from ..tenants.fleet import Fleet
 from .releases import BONUS
 
 
@@ -20,17 +20,13 @@ class Breakpoint:
     executed: bool = False  # whether the reply is held back, or else the request
 
 
-def application_of(schema: str) -> str:
-    return "default" if schema == LEAD else schema
-
-
 def _literal(text: str) -> str:
     return re.escape("'" + text.replace("'", "''") + "'")
 
 
-def at_commit(schema: str, step: str, executed: bool, later: int = 0) -> Breakpoint:
+def at_commit(fleet: Fleet, schema: str, step: str, executed: bool, later: int = 0) -> Breakpoint:
     """The request that records the step, or its revert."""
-    record = rf"insert into \S+history\b[^;]*?{_literal(application_of(schema))}, {_literal(step)},"
+    record = rf"insert into \S+history\b[^;]*?{_literal(fleet.application_of(schema))}, {_literal(step)},"
     moment = f"{later} round trips after" if later else "after" if executed else "before"
     return Breakpoint(f"{moment} the commit of {step} in {schema}", (record,), later=later, executed=executed)
 

@@ -11,13 +11,12 @@ from ..support.daemon import get_json
 from ..support.processes import Process, wait_until
 from ..support.repository import advice
 from ..support.site import LEASE
-from ..tenants.fleet import LEAD
 from .breakpoints import Breakpoint, at_commit, at_second_batch
 from .ledger import Ledger
 from .releases import BONUS, OLD_ROWS, Change, Release
 from .team import PRE_DEPLOY, REGIONS, SCHEDULED, Job, Team
 
-EXIT_REFUSED, EXIT_FAILED, EXIT_HELD = 65, 80, 86
+EXIT_REFUSED, EXIT_DATABASE, EXIT_FAILED, EXIT_HELD = 65, 66, 80, 86
 PAUSE = ("presence", "gate", "--pause", "--reason", "an incident")
 RESUME = ("presence", "gate", "--resume", "--reason", "it is over")
 ROUND_TRIPS_LATER = 20  # fewer than the next tenant's step takes
@@ -29,7 +28,7 @@ def _steps(job: Job) -> tuple[str, ...]:
 
 def _half_way(team: Team, step: str) -> Breakpoint:
     """At least one tenant has the step, and the last has not begun it."""
-    return at_commit(team.rng.choice(team.fleet.tenants[:-1]), step, executed=True)
+    return at_commit(team.fleet, team.rng.choice(team.fleet.tenants[:-1]), step, executed=True)
 
 
 def _anywhere(team: Team, job: Job) -> Breakpoint:
@@ -38,7 +37,13 @@ def _anywhere(team: Team, job: Job) -> Breakpoint:
     if job.release.change is Change.BACKFILL and step in job.release.post_steps:
         return at_second_batch(_tenant_with_old_rows(team), executed)
     later = team.rng.randint(1, ROUND_TRIPS_LATER)
-    return team.rng.choice([at_commit(LEAD, step, executed), at_commit(tenant, step, executed), at_commit(tenant, step, executed, later)])
+    return team.rng.choice(
+        [
+            at_commit(team.fleet, team.fleet.lead, step, executed),
+            at_commit(team.fleet, tenant, step, executed),
+            at_commit(team.fleet, tenant, step, executed, later),
+        ]
+    )
 
 
 def _tenant_with_old_rows(team: Team) -> str:
@@ -47,7 +52,7 @@ def _tenant_with_old_rows(team: Team) -> str:
 
 def _assert_half_way(team: Team, step: str) -> list[str]:
     having = team.having(step)
-    assert set() < set(having) - {LEAD} < set(team.fleet.tenants), f"{step} is not half-way: {having} have it"
+    assert set() < set(having) - {team.fleet.lead} < set(team.fleet.tenants), f"{step} is not half-way: {having} have it"
     return having
 
 
@@ -133,7 +138,9 @@ def retreat_after_failure(team: Team, job: Job) -> None:
 def abandon_beside_frozen_applier(team: Team, job: Job) -> None:
     """Every tenant has a step of the rename, and its commit in the lead arrives after `abandon`."""
     migration = job.release.pre_steps[0]
-    with team.stopped(job.plus("--lease", LEASE), at_commit(LEAD, team.rng.choice(_steps(job)), executed=False)) as frozen:
+    with team.stopped(
+        job.plus("--lease", LEASE), at_commit(team.fleet, team.fleet.lead, team.rng.choice(_steps(job)), executed=False)
+    ) as frozen:
         frozen.freeze()
         for step in _steps(job):
             for schema in team.having(step):
@@ -150,7 +157,7 @@ def abandon_beside_frozen_applier(team: Team, job: Job) -> None:
 def sign_up_during_run(team: Team, job: Job) -> None:
     """The applier has listed the tenants before this one exists."""
     step = _steps(job)[-1]
-    point = team.rng.choice([_half_way(team, step), at_commit(LEAD, step, executed=False)])
+    point = team.rng.choice([_half_way(team, step), at_commit(team.fleet, team.fleet.lead, step, executed=False)])
     with team.stopped(job, point) as applier:
         tenant = team.list_tenant()
         sign_up = team.start(team.sign_up_job(team.application.instances[0].release, tenant))
@@ -164,7 +171,7 @@ def sign_up_during_run(team: Team, job: Job) -> None:
 def run_during_sign_up(team: Team, job: Job) -> None:
     """The sign-up has read the lead before the stage begins."""
     tenant = team.list_tenant()
-    point = at_commit(tenant, team.rng.choice(team.fleet.applied(LEAD)), executed=team.rng.random() < 0.5)
+    point = at_commit(team.fleet, tenant, team.rng.choice(team.fleet.applied(team.fleet.lead)), executed=team.rng.random() < 0.5)
     with team.stopped(team.sign_up_job(team.application.instances[0].release, tenant), point) as sign_up:
         applier = team.start(job)
         _ends_or_waits(applier)
@@ -178,11 +185,42 @@ def killed_sign_up(team: Team, job: Job) -> None:
     """The stage finds a tenant that lacks steps of earlier releases."""
     tenant = team.list_tenant()
     sign_up = team.sign_up_job(team.old, tenant)
-    with team.stopped(sign_up, at_commit(tenant, team.rng.choice(team.fleet.applied(LEAD)), executed=False)):
-        assert team.fleet.applied(tenant) != team.fleet.applied(LEAD), "the sign-up has finished"
+    with team.stopped(sign_up, at_commit(team.fleet, tenant, team.rng.choice(team.fleet.applied(team.fleet.lead)), executed=False)):
+        assert team.fleet.applied(tenant) != team.fleet.applied(team.fleet.lead), "the sign-up has finished"
     team.run(job)
     team.run(sign_up)
     team.application.open_tenant(Ledger(tenant))
+
+
+def deleted_tenant(team: Team, job: Job) -> None:
+    """The applier has listed the last tenant, which is deleted before its turn, or just before the request that would commit its step."""
+    team.sign_up(team.application.instances[0].release)
+    tenant, step = team.fleet.tenants[-1], team.rng.choice(_steps(job))
+    points = [_half_way(team, step), at_commit(team.fleet, tenant, step, executed=False)]
+    with team.stopped(job, team.rng.choice(points)) as applier:
+        team.application.close_tenant(tenant)
+        team.fleet.delete_tenant(tenant)
+        applier.resume()
+        assert team.wait(applier.process) == 0, "a deleted tenant has failed the release"
+
+
+def stopped_shard(team: Team, job: Job) -> None:
+    """The second server is down. That holds the stage, but not the pipeline of the release that runs."""
+    away = [tenant for tenant in team.fleet.tenants if team.fleet.databases[tenant].server is team.second_server]
+    ledgers = [team.application.close_tenant(tenant) for tenant in away]
+    team.second_server.stop()
+    running = Job(team.application.instances[0].release, job.region, PRE_DEPLOY)
+    assert away[0] in team.run(running).err, f"there is no warning about {away[0]}"
+    assert "Repair" not in team.run(job, EXIT_DATABASE).err, "an outage is blamed on a tenant"
+    assert _steps(job)[0] not in team.fleet.applied(team.fleet.lead), "the lead has gone on without the shard"
+    team.run(running.elsewhere())
+    team.application.burst()
+    team.second_server.start()
+    team.application.reconnect()
+    for ledger in ledgers:
+        team.application.open_tenant(ledger)
+    team.check()
+    team.run(job)
 
 
 def rollback_between_stages(team: Team, job: Job) -> None:
@@ -248,7 +286,7 @@ def rollback_during_drop(team: Team, job: Job) -> None:
     assert team.check() == [team.new], "the old release is approved during the drop"
     revert = job._replace(arguments=(*PRE_DEPLOY, "--revert-to", job.release.pre_steps[-1]))
     if team.rng.random() < 0.5:
-        with team.stopped(revert.plus("--lease", LEASE), at_commit(having[1], drop, executed=True)):
+        with team.stopped(revert.plus("--lease", LEASE), at_commit(team.fleet, having[1], drop, executed=True)):
             team.happened["killed reverts"] += 1
         team.run(job.elsewhere()._replace(arguments=SCHEDULED), EXIT_HELD)
         assert having[1] not in team.having(drop), "a scheduled run has repeated the drop"
@@ -331,7 +369,16 @@ class Disturbance(NamedTuple):
 
 _FOREGROUND = (Change.RENAME, Change.DROP, Change.BACKFILL)
 _DESTRUCTIVE = (Change.RENAME, Change.DROP)
-_IN_BOTH_STAGES = (killed_applier, frozen_applier, sign_up_during_run, run_during_sign_up, killed_sign_up, restored_tenant)
+_IN_BOTH_STAGES = (
+    killed_applier,
+    frozen_applier,
+    sign_up_during_run,
+    run_during_sign_up,
+    killed_sign_up,
+    restored_tenant,
+    deleted_tenant,
+    stopped_shard,
+)
 BEFORE_DEPLOYMENT = (
     Disturbance(abandon_beside_frozen_applier, (Change.RENAME,)),
     *map(Disturbance, (*_IN_BOTH_STAGES, failing_tenant, retreat_after_failure, rollback_between_stages)),

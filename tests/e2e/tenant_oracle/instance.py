@@ -7,6 +7,8 @@ from typing import Any
 
 import psycopg
 
+RECONNECT = "reconnect"  # in place of a request; it has no answer
+
 
 @functools.cache
 def connection_to(url: str) -> psycopg.Connection[Any]:
@@ -17,7 +19,11 @@ def main() -> None:
     listener = Listener(sys.argv[1])
     print("serving", flush=True)
     client = listener.accept()
-    for url, schema, statement in iter(client.recv, None):
+    for request in iter(client.recv, None):
+        if request == RECONNECT:
+            connection_to.cache_clear()
+            continue
+        url, schema, statement = request
         try:
             connection = connection_to(url)
             connection.execute("SELECT set_config('search_path', quote_ident(%s), false)", [schema])

@@ -8,11 +8,10 @@ import psycopg
 
 from ..tenants.fleet import Database, Fleet
 from .application import Application
-from .breakpoints import application_of
 from .ledger import Rows
 from .releases import Release
 
-# Without the order of the columns, which a revert changes.
+# Without the order of the columns, which a revert changes, and without the list of tenants, which a lead in `public` has.
 _OBJECTS = """
 WITH own (id) AS (SELECT oid FROM pg_namespace WHERE nspname = current_schema())
 SELECT concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull, atthasdef) FROM pg_attribute
@@ -20,7 +19,7 @@ SELECT concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull, att
 UNION ALL SELECT pg_get_indexdef(indexrelid, 0, true) || ' ' || indisvalid FROM pg_index WHERE indrelid = 'users'::regclass
 UNION ALL SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 'users'::regclass
 UNION ALL SELECT tgname FROM pg_trigger WHERE tgrelid = 'users'::regclass
-UNION ALL SELECT relname FROM pg_class, own WHERE relnamespace = own.id
+UNION ALL SELECT relname FROM pg_class, own WHERE relnamespace = own.id AND relname NOT LIKE 'tenants%'
 UNION ALL SELECT proname FROM pg_proc, own WHERE pronamespace = own.id
 """
 _RUNS = "SELECT step FROM syzygy.history WHERE application = %s AND direction = 'up' AND NOT adopted"
@@ -58,6 +57,6 @@ def check_histories(fleet: Fleet, steps: list[str], undone: dict[str, Counter[st
     """`undone` counts the runs that an operator has taken back in each schema."""
     for schema in fleet.databases:
         assert fleet.applied(schema) == steps, f"{schema} has applied {fleet.applied(schema)} instead of {steps}"
-        runs = Counter(step for (step,) in fleet.sql(schema, _RUNS, application_of(schema)))
+        runs = Counter(step for (step,) in fleet.sql(schema, _RUNS, fleet.application_of(schema)))
         expected = Counter(steps) + undone[schema]
         assert runs == expected, f"in {schema}, {list(runs - expected)} ran too often, and {list(expected - runs)} too rarely"

@@ -44,7 +44,7 @@ class Job(NamedTuple):
 
 class Team:
     def __init__(self, fleet: Fleet, second_server: Postgres, seed: int, log: Callable[[str], None]) -> None:
-        self.fleet, self.log = fleet, log
+        self.fleet, self.second_server, self.log = fleet, second_server, log
         self.rng = random.Random(seed)
         self.releases: list[Release] = []
         self.migrations: dict[str, str] = {}  # as they count now, by ID

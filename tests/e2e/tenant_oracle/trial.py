@@ -9,7 +9,7 @@ from typing import NamedTuple
 from ..support.daemon import Daemon
 from ..support.postgres import Postgres
 from ..support.site import Site
-from ..tenants.fleet import Fleet
+from ..tenants.fleet import LEAD, Fleet
 from .disturbances import AFTER_DEPLOYMENT, BEFORE_DEPLOYMENT, killed_worker
 from .ledger import Ledger
 from .releases import Change, first_release, next_release
@@ -26,6 +26,11 @@ class Episode(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.change.value}: {self.before.__name__}, then {self.after.__name__}"
+
+
+def lead_of(seed: int) -> str:
+    """A lead in `public` stays on every tenant's search path, where a careless step would find its tables."""
+    return "public" if seed % 2 else LEAD
 
 
 def episodes_of(seed: int) -> list[Episode]:
@@ -50,7 +55,7 @@ def play(seed: int, episodes: Sequence[Episode], tenants: int, log: Callable[[st
         home, far = (stack.enter_context(closing(Postgres())) for _ in range(2))
         daemon = stack.enter_context(closing(Daemon("--kill-after", "500ms", "--lock-delay", "1s", "--decline", "500ms")))
         site = stack.enter_context(closing(Site(daemon, home)))
-        team = kind(Fleet(site, home, REGIONS), far, seed, log)
+        team = kind(Fleet(site, home, REGIONS, lead_of(seed)), far, seed, log)
         stack.callback(team.application.close)
         _launch(team, tenants, columns=len(episodes) + 1)
         for episode in episodes:

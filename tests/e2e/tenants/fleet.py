@@ -35,23 +35,25 @@ class Database(NamedTuple):
 
 
 class Fleet:
-    """The lead is the schema LEAD of the site's database, which `server` holds. A method that takes a tenant also takes LEAD.
+    """The lead is the schema `lead` of the site's database, which `server` holds. A method that takes a tenant also takes the lead.
 
     Commands get syzygy.toml, `env`, SYZYGY_RELEASE, and SYZYGY_REGION, which is the first region unless they name another.
     Closing the site ends them.
     """
 
-    def __init__(self, site: Site, server: Postgres, regions: Sequence[str] = ("eu",)) -> None:
+    def __init__(self, site: Site, server: Postgres, regions: Sequence[str] = ("eu",), lead: str = LEAD) -> None:
         self.site = site
         self.regions = regions
+        self.lead = lead
         self.home = Database(server, site.database.rsplit("/", 1)[1])
-        self.databases = {LEAD: self.home}  # of the lead and each tenant, in the order of the listing
-        self.env = {"SYZYGY_DATABASE": f"{self.home.url}?search_path={LEAD}"}
-        self.sql(LEAD, f"CREATE SCHEMA {LEAD}; CREATE TABLE public.tenants (id serial PRIMARY KEY, name text NOT NULL, shard text)")
+        self.databases = {lead: self.home}  # of the lead and each tenant, in the order of the listing
+        self.env = {"SYZYGY_DATABASE": self.home.url + ("" if lead == "public" else f"?search_path={lead}")}
+        self.sql(lead, f"CREATE SCHEMA IF NOT EXISTS {lead}")
+        self.sql(lead, "CREATE TABLE public.tenants (id serial PRIMARY KEY, name text NOT NULL, shard text)")
 
     @property
     def tenants(self) -> list[str]:
-        return [name for name in self.databases if name != LEAD]
+        return [name for name in self.databases if name != self.lead]
 
     def add_shard(self, name: str, server: Postgres | None = None) -> Database:
         """Creates a database on the lead's server, or on another, for which it sets SYZYGY_SHARD_<NAME>."""
@@ -66,7 +68,17 @@ class Fleet:
         self.databases[name] = shard or self.home
         with self.connect(name) as connection:
             connection.execute(SQL("CREATE SCHEMA {}").format(Identifier(name)))
-        self.sql(LEAD, "INSERT INTO public.tenants (name, shard) VALUES (%s, %s)", name, shard.name if shard else None)
+        self.sql(self.lead, "INSERT INTO public.tenants (name, shard) VALUES (%s, %s)", name, shard.name if shard else None)
+
+    def delete_tenant(self, name: str) -> None:
+        """In the manual's order: first its row, then its schema."""
+        self.sql(self.lead, "DELETE FROM public.tenants WHERE name = %s", name)
+        with self.connect(name) as connection:
+            connection.execute(SQL("DROP SCHEMA {} CASCADE").format(Identifier(name)))
+        del self.databases[name]
+
+    def application_of(self, tenant: str) -> str:
+        return "default" if tenant == self.lead else tenant
 
     def administer(self, tenant: str, statement: str) -> list[tuple[Any, ...]]:
         """Runs SQL as the superuser, in the tenant's database."""
@@ -94,7 +106,7 @@ class Fleet:
         """The steps that are applied and not reverted, in the order in which they ran."""
         query = "SELECT step FROM syzygy.history WHERE application = %s AND direction = 'up' AND reverted_by IS NULL ORDER BY seq"
         try:
-            return [step for (step,) in self.sql(tenant, query, "default" if tenant == LEAD else tenant)]
+            return [step for (step,) in self.sql(tenant, query, self.application_of(tenant))]
         except psycopg.errors.UndefinedTable:
             return []
 
@@ -155,9 +167,9 @@ class Fleet:
 class FleetTest(CliTest):
     _second_server: Postgres
 
-    def fleet(self, *tenants: str, regions: Sequence[str] = ("eu",)) -> Fleet:
+    def fleet(self, *tenants: str, regions: Sequence[str] = ("eu",), lead: str = LEAD) -> Fleet:
         """These tenants share the lead's database. There is no release yet."""
-        fleet = Fleet(self.site(postgres=True), self.postgres, regions)
+        fleet = Fleet(self.site(postgres=True), self.postgres, regions, lead)
         for tenant in tenants:
             fleet.add_tenant(tenant)
         return fleet

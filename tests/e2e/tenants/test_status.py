@@ -10,7 +10,8 @@ from ..support.daemon import Daemon, get_json
 from ..support.processes import wait_until
 from ..support.redis import Redis
 from ..support.site import syzygy
-from .fleet import ADD_PHONE, DROP_FAX, USERS, FleetTest
+from .fleet import ADD_PHONE, DROP_FAX, LEAD, USERS, FleetTest
+from .runs import POST, PRE
 
 BEHIND = {"total": 1040, "behind": 30, "step": "0005_title", "work": "WORK_PRE_DEPLOY"}
 
@@ -37,10 +38,12 @@ class Reports(unittest.TestCase):
 
     def test_the_heading_follows_the_tenants(self):
         failed = {"failed": 25, "failedNames": ["a\x1b[2J\nb", *(f"t{n}" for n in range(24))], "ended": True}
+        waiting = {"waitingTenant": "acme", "blocker": {"pid": 7, "holder": "session 7 (psql)"}}
         for more, heading, text in (
             ({}, "Running", "30 of 1,040 tenants are behind at 0005_title.\n"),
-            ({"ended": True}, "Action required", "syzygy migrate --pre-deploy --target shop"),
-            ({"ended": True, "django": True}, "Action required", "python manage.py migrate --pre-deploy\n"),
+            (waiting, "Waiting", "Tenant acme is waiting for a lock held by session 7 (psql)."),
+            (waiting, "Waiting", "SELECT pg_terminate_backend(7)"),
+            ({**waiting, "ended": True}, "Action required", "The run has stopped. Rerun the same command.\n"),
             ({"ended": True, "work": "WORK_REVERT"}, "Action required", "revert of 0005_title. The run has stopped. Rerun the same"),
             (failed, "Action required", r"25 failed: a\x1b[2J b, t0, "),
             (failed, "Action required", "t18 and 5 more."),
@@ -97,8 +100,9 @@ class Reports(unittest.TestCase):
     def test_daemons_share_the_report(self):
         redis = self.enterContext(closing(Redis()))
         first, second = (self.enterContext(closing(Daemon("--poll", "100ms", store=redis.url))) for _ in range(2))
-        report(first, "shop", tenants=BEHIND)
-        wait_until("the other daemon has the report", lambda: "30 of 1,040" in fetch(second, "/v1/activity"))
+        report(first, "shop", tenants={**BEHIND, "waitingTenant": "acme"})
+        shown = "30 of 1,040 tenants are behind at 0005_title. Tenant acme is waiting for a lock."
+        wait_until("the other daemon has the report", lambda: shown in fetch(second, "/v1/activity"))
 
 
 class Runs(FleetTest):
@@ -110,10 +114,9 @@ class Runs(FleetTest):
         self.ends(0, fleet.run("v1", "migrate", "--pre-deploy"))
         return fleet
 
-    def follow_status(self, fleet, *said):
-        shown = self.ends(0, fleet.run("v2", "status"), *said).out
-        (line,) = [line for line in shown.splitlines() if "the pipeline's release" in line]
-        self.ends(0, fleet.follow("v2", line.partition(": ")[2]))
+    def follow_status(self, fleet, command, *said):
+        self.ends(0, fleet.run("v2", "status"), *said)
+        self.ends(0, fleet.run("v2", *command))
         self.ends(0, fleet.run("v2", "status", "--verbose"), "0 of 3 tenants are behind")
 
     def test_the_advice_finishes_each_stage(self):
@@ -122,19 +125,57 @@ class Runs(FleetTest):
         self.ends(80, fleet.run("v2", "migrate", "--pre-deploy"))
         self.ends(0, fleet.run("v1", "migrate", "--post-deploy"))
         fleet.sql("birch", "ALTER TABLE users DROP phone")
-        self.follow_status(fleet, "Action required", "1 of 3 tenants is behind", "1 failed: birch.")
+        self.follow_status(fleet, PRE, "Action required", "1 of 3 tenants is behind", "1 failed: birch.", "rerun the same command")
 
         self.ends(0, fleet.run("v2", "presence", "gate", "--mode", "off", "--reason", "no instances"))
         self.ends(80, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
         fleet.sql("birch", "DROP VIEW faxes")
-        self.follow_status(fleet, "Action required", "1 of 3 tenants is behind", "1 failed: birch.")
+        self.follow_status(fleet, POST, "Action required", "1 of 3 tenants is behind", "1 failed: birch.", "rerun the same command")
         self.assertEqual(fleet.having("fax"), [])
 
     def test_a_relisted_tenant_is_shown_although_pre_deploy_leaves_it(self):
         fleet = self.deployed(m0002_fax=DROP_FAX)
         self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed", "--tenants", "VALUES ('acme'), ('cedar')"))
         self.ends(0, fleet.run("v2", "migrate", "--pre-deploy"))
-        self.follow_status(fleet, "Action required", "1 of 3 tenants is behind at 0002")
+        self.follow_status(fleet, POST, "Action required", "1 of 3 tenants is behind at 0002", "Rerun the post-deploy job")
+
+    def test_a_wait_in_a_shard_advises_no_termination_in_the_leads_database(self):
+        fleet = self.deployed(m0002_phone=ADD_PHONE)
+        fleet.add_tenant("far", fleet.add_shard("b"))
+        self.ends(0, fleet.run("v1", "migrate", "--tenant", "far"))
+        with fleet.connect("far") as connection, connection.transaction():
+            connection.execute("LOCK users")
+            applier = fleet.start("v2", *PRE)
+            shown = wait_until("status names the tenant", lambda: "in tenant far" in (out := fleet.run("v2", "status").out) and out)
+            self.assertIn(f"session {connection.info.backend_pid}", shown)
+            self.assertNotIn("pg_terminate_backend", shown)
+        self.assertEqual(applier.wait(), 0, applier.output())
+
+    def test_after_a_failed_second_step_the_votes_count_and_any_region_retries(self):
+        for tenants in (("acme",), ()):
+            with self.subTest(tenants=tenants):
+                fleet = self.fleet(*tenants, regions=("eu", "us"))
+                broken = tenants[0] if tenants else LEAD
+                fleet.release("v1", m0001_users=USERS)
+                if not tenants:
+                    fleet.configure("v1", tenants=None)
+                fleet.release("v2", "v1", m0002_phone=ADD_PHONE, m0003_fax=DROP_FAX, m0004_email="ALTER TABLE users DROP COLUMN email;")
+                self.ends(0, fleet.run("v1", *PRE))
+                fleet.sql(broken, ADD_PHONE + f"CREATE VIEW report AS SELECT {'fax' if tenants else 'email'} FROM users")
+                self.ends(80, fleet.run("v2", *PRE))
+                fleet.sql(broken, "ALTER TABLE users DROP phone")
+                self.ends(0, fleet.run("v2", *PRE, region="us"))
+
+                for region in fleet.regions:
+                    fleet.instance("v2", region)
+                self.ends(0, fleet.run("v2", *POST, "--hold", "0"))
+                self.ends(0, fleet.run("v2", "presence", "confirm-gone", "--unreported", "--reason", "v1 never ran"))
+                self.ends(80, fleet.run("v2", *POST, "--hold", "0", region="us"))
+                shown = self.ends(0, fleet.run("v2", "status"), "Action required", "pending   0004").out
+                self.assertNotRegex(shown, "pending +0003|no vote|not voted|does not include")
+                fleet.sql(broken, "DROP VIEW report")
+                self.ends(0, fleet.run("v2", *POST, "--hold", "0"))
+                self.assertEqual(fleet.having("email"), [])
 
     def test_a_killed_applier_leaves_its_count(self):
         fleet = self.deployed(m0002_phone=ADD_PHONE)

@@ -13,8 +13,9 @@ from .http_client import Message
 OF_JOIN = (("deployed", "fixedExpiry"), ("manifest", "acceptsPrefix", "preDeploy", "applied"), ("standing", "standingAll"))
 OF_PROGRESS = (("codedNote",), ("kind", "blocker", "attempt", "retryIn", "waited"))
 OF_CONFIRM_AND_REPORT = (("codedReason", "codedMessage"),)
+OF_ACTIVITY = (("waitingTenant", "blocker"),)
 
-_NESTED = ("snapshot", "progress")  # the parts of a request that have such fields themselves
+_NESTED = ("snapshot", "progress", "tenants")  # the parts of a request that have such fields themselves
 
 
 class OptionalFields:

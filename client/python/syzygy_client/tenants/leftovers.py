@@ -12,7 +12,7 @@ from ..database.dropped import config
 from ..database.shared_statements import statement
 from .lead import Lead, lead_history
 from .notes import Note
-from .schemas import Tenant, exists, list_tenants, query
+from .schemas import Tenant, exists, having_table, list_tenants, query
 from .sweep import Sweeper
 from .visit import Visit
 
@@ -24,6 +24,7 @@ SELECT nspname FROM pg_catalog.pg_namespace WHERE oid IN (
     WHERE description = %s)
 """
 _IS_TAKEN_BACK = "description ?| array['awaited', 'take_backs']"
+_IS_NAMED_AFTER_SCHEMA = "description ->> 'application' in (description ->> 'schema', 'tenant://' || (description ->> 'schema'))"
 _MAY_HAVE_EXPIRED = "description ? 'awaited' or to_timestamp((description ->> 'expires_at')::float8) <= now()"
 
 
@@ -58,14 +59,14 @@ class Leftovers:
                 self._sweeper.visit(tenant).warn_about_pending()
 
     def warn_about_renamed(self) -> None:
-        if former := self._deleted("not description ? 'restored'"):
+        if former := [tenant for tenant in self._unlisted("not description ? 'restored'") if not exists(self._connection, tenant.schema)]:
             self._lead.warn_once(
                 f"copies are kept for schemas that no longer exist: {named(list(map(str, former)))}. If one was renamed, no restore is "
                 "offered for it. To find its copies before they expire, run: syzygy dropped --database URL"
             )
 
     def remove_expired(self) -> None:
-        for tenant in [*self._with_copies(_MAY_HAVE_EXPIRED), *self._deleted(_MAY_HAVE_EXPIRED)]:
+        for tenant in [*self._with_copies(_MAY_HAVE_EXPIRED), *self._unlisted(_MAY_HAVE_EXPIRED)]:
             with self._sweeper.visit(tenant).keeper() as keeper:
                 keeper.remove_expired()
 
@@ -84,7 +85,20 @@ class Leftovers:
         names = self._applications(condition)
         return [tenant for tenant in self._tenants() if tenant.application(self._lead.db.application) in names] if names else []
 
-    def _deleted(self, condition: str) -> List[Tenant]:
-        """The deleted or renamed tenants that have such copies."""
-        names = self._applications(f"({condition}) and description -> 'application' = description -> 'schema'")
-        return [Tenant(name) for name in sorted(names) if not exists(self._connection, name)]
+    def _unlisted(self, condition: str) -> List[Tenant]:
+        """The deleted or renamed tenants that have such copies. By default, deleting a tenant's row leaves its schema."""
+        db = self._lead.db
+        names = self._applications(f"({condition}) and {_IS_NAMED_AFTER_SCHEMA}") - {db.application}
+        if names:
+            names -= self._of_other_targets() | {tenant.application(db.application) for tenant in self._tenants()}
+        schemas = sorted(name.replace("tenant://", "", 1) for name in names)
+        migrated = having_table(self._connection, "django_migrations", schemas) if schemas else set()
+        return [Tenant(schema) for schema in schemas if schema in migrated or not exists(self._connection, schema)]
+
+    def _of_other_targets(self) -> Set[str]:
+        """The copies of another application expire only when its own gate is not paused."""
+        db = self._lead.db
+        if not (db.has_ledger() and db.has_target_column()):
+            return set()
+        sql = f"SELECT application FROM {db.names()['schema']}fence WHERE target NOT IN ('', %s)"
+        return {name for (name,) in query(self._connection, sql, self._lead.name)}

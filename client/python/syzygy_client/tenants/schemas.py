@@ -120,6 +120,14 @@ def exists(connection: Any, schema: str) -> bool:
     return bool(query(connection, "SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname = %s", schema))
 
 
+def is_deleted(connection: Any, tenant: Tenant) -> bool:
+    """Whether its schema or its row is gone. By default, deleting the row leaves the schema."""
+    with suppress(ProgrammingError):  # the migrations of the tenant model are pending
+        if not registered(schema_name=tenant.schema):
+            return True
+    return not exists(connection, tenant.schema)
+
+
 def tenant_named(connection: Any, schema: str) -> Tenant:
     """As with ``migrate_schemas --schema``, it needs a row only for its type."""
     found: Optional[Tenant] = next(iter(registered(schema_name=schema)), None) if utils.has_multi_type_tenants() else Tenant(schema)

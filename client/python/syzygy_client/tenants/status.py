@@ -7,6 +7,8 @@ from typing import NamedTuple, Optional, Tuple
 
 from ..applying.tenant_failures import NAMES_MAX
 from ..daemon.http_client import Daemon, Message, Trouble, segment
+from ..daemon.optional_fields import OF_ACTIVITY, OptionalFields
+from ..daemon.progress import LOCK_WAIT, Progress
 from ..errors import SyzygyError
 from ..settings import Settings
 
@@ -21,6 +23,7 @@ class Counts(NamedTuple):
     failed: Tuple[str, ...] = ()
     step: str = ""
     work: str = ""
+    wait: Optional[Message] = None  # the fields that describe a tenant's lock wait
 
     def to_json(self) -> Message:
         return {"total": self.total, "behind": self.behind, "failed": len(self.failed)}
@@ -33,6 +36,7 @@ class Status:
         self._link, self._path = link, f"/v1/targets/{segment(target)}/activity"
         self._ended = threading.Event()
         self._thread: Optional[threading.Thread] = None
+        self._fields = OptionalFields(OF_ACTIVITY)  # belongs to that thread
         self.counts = Counts()
 
     def update(self, counts: Counts) -> None:
@@ -40,6 +44,11 @@ class Status:
         if self._thread is None and self._link.party:
             self._thread = threading.Thread(target=self._report, name="syzygy tenants", daemon=True)
             self._thread.start()
+
+    def show(self, tenant: str, progress: Progress) -> None:
+        """Reports the beginning or the end of a lock wait, for a run that has no round to report it to."""
+        blocker = {"blocker": {"pid": progress.blocker_pid, "holder": progress.blocker}} if progress.blocker else {}
+        self.counts = self.counts._replace(wait={"waitingTenant": tenant, **blocker} if progress.kind == LOCK_WAIT else None)
 
     def close(self) -> None:
         self._ended.set()
@@ -63,6 +72,6 @@ class Status:
         tenants = {**counts.to_json(), "failedNames": counts.failed[:NAMES_MAX], "step": counts.step, "django": True, "ended": has_ended}
         if counts.work:
             tenants["work"] = counts.work
-        body = {"party": self._link.party, "host": socket.gethostname(), "tenants": tenants}
+        body = {"party": self._link.party, "host": socket.gethostname(), "tenants": {**tenants, **(counts.wait or {})}}
         with suppress(Trouble, SyzygyError):
-            Daemon(self._link).ask(self._path, body, patience=REPORT_SECONDS)
+            self._fields.send(body, lambda known: Daemon(self._link).ask(self._path, known, patience=REPORT_SECONDS))

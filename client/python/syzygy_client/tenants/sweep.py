@@ -4,12 +4,13 @@ import time
 from typing import Callable, Dict, List, Sequence
 
 from ..applying.tenant_failures import TenantsFailed, counted
+from ..daemon.progress import Progress
 from ..database.fence import FencedOut
 from ..errors import Unavailable
 from .errors import Paused
 from .files import Goal
 from .lead import Lead
-from .schemas import Tenant, exists, histories
+from .schemas import Tenant, histories, is_deleted
 from .signals import Signals
 from .status import REVERT_WORK, Counts, Status
 from .visit import Visit
@@ -24,7 +25,7 @@ class Sweeper:
         self.signals, self.status = Signals(lead), Status(lead.rounds.link, lead.name)
 
     def visit(self, tenant: Tenant) -> Visit:
-        return Visit(self._lead, self.signals, tenant)
+        return Visit(self._lead, self.signals, tenant, status=self.status)
 
     def behind(self, tenants: Sequence[Tenant], goal: Goal) -> List[Tenant]:
         found = histories(self._lead.connection, tenants)
@@ -80,9 +81,11 @@ class Sweeper:
             except Exception as error:
                 self._lead.target.wake()
                 self._lead.require_claim()  # its successor may have terminated this session
-                if exists(self._lead.connection, tenant.schema):  # otherwise it has been deleted meanwhile
+                if not is_deleted(self._lead.connection, tenant):
                     failures[str(tenant)] = error
                     on_failure(str(tenant))
+            finally:
+                self.status.show(str(tenant), Progress())
         if failures:
             failed = TenantsFailed(work, failures, total, withholds=bool(self._lead.options.get("rehearse")))
             raise failed from failed.first

@@ -4,7 +4,7 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import replace
 from functools import cached_property, partial
 from itertools import takewhile
-from typing import Any, Callable, Iterator, List, Set
+from typing import Any, Callable, Iterator, List, Optional, Set
 
 from django.core.management.base import BaseCommand
 
@@ -17,7 +17,7 @@ from ..applying.recovery import interruption_text
 from ..applying.unfinished_steps import key_of
 from ..base.patching import replaced
 from ..daemon.plan import PRE_DEPLOY, UNKNOWN, Plan, Step
-from ..daemon.progress import Progress
+from ..daemon.progress import LOCK_WAIT, Progress
 from ..daemon.round_rules import EXIT_DISAGREE, EXIT_INDETERMINATE
 from ..database.fence import Changed, Name, Unfinished
 from ..database.step_guard import is_guarded
@@ -32,6 +32,7 @@ from .lead import Lead
 from .notes import Note
 from .schemas import History, Tenant, history_of, inside, query
 from .signals import Signals, announce_end
+from .status import Status
 
 
 class _Prefixed:
@@ -45,10 +46,10 @@ class _Prefixed:
 
 
 class Visit:
-    """`is_new`: the tenant is being created, so it has no data that a pause would protect."""
+    """`is_new`: the tenant is being created, so it has no data that a pause would protect. `status` is that of a pass through all tenants."""
 
-    def __init__(self, lead: Lead, signals: Signals, tenant: Tenant, is_new: bool = False) -> None:
-        self._lead, self._signals, self.tenant, self._is_new = lead, signals, tenant, is_new
+    def __init__(self, lead: Lead, signals: Signals, tenant: Tenant, is_new: bool = False, status: Optional[Status] = None) -> None:
+        self._lead, self._signals, self.tenant, self._is_new, self._status = lead, signals, tenant, is_new, status
         self._connection, self._options = lead.connection, {**lead.options, "schema_name": tenant.schema}
         self._rounds = replace(lead.rounds, application=tenant.application(lead.rounds.application))
         self._command = BaseCommand()
@@ -192,6 +193,10 @@ class Visit:
             self._command.stdout.write(f"syzygy: {'applied' if action == 'apply_success' else 'reverted'} {migration}")
 
     def _tell(self, _index: int, _step: str, progress: Progress) -> None:
+        if self._status and not self._lead.applier.claim:
+            self._status.show(str(self.tenant), progress)
+        if progress.kind == LOCK_WAIT:  # a round's progress has no field for the tenant
+            progress = replace(progress, blocker=f"{progress.blocker or 'a session'} in tenant {self.tenant}")
         self._lead.applier.tell(progress)
 
     def _warn(self, text: str) -> None:

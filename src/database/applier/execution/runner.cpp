@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "applier/compare.h"
+#include "applier/confinement.h"
 #include "base/kill_point.h"
 
 namespace syzygy::applier {
@@ -51,6 +52,7 @@ db::Sql<void> StepRunner::attempt(const StepContext& context, const TransactionS
   proof_.reset();
   auto done = begin(transaction);
   if (done) done = body(waits);
+  if (done) done = confinement().require_own_schema();
   if (!done) return done;
   if (context.stop.stop_requested()) return std::unexpected(stopped_error());
   SYZYGY_KILL_POINT(transaction.kill_points.before);

@@ -196,4 +196,9 @@ Sql<void> PostgresConfining::check(const migration::TenantLayout& layout, const 
   return db_.defer(as_do_block(with_literals(block)), {Origin::Part::kCommit});
 }
 
+Sql<void> PostgresConfining::require_schema(const std::string& schema) {
+  return db_.defer("select " + quoted_literal(quoted_identifier(schema)) + "::pg_catalog.regnamespace",
+                   {Origin::Part::kCommit});
+}
+
 }  // namespace syzygy::db

@@ -15,6 +15,7 @@ class PostgresConfining final : public Confining {
   [[nodiscard]] std::string in_shared_schema(std::string_view creation) const override;
   Sql<void> watch(const migration::TenantLayout& layout) override;
   Sql<void> check(const migration::TenantLayout& layout, const StepId& migration) override;
+  Sql<void> require_schema(const std::string& schema) override;
 
  private:
   PostgresTransactions& db_;
