@@ -115,8 +115,21 @@ TEST(DropAfterAProgram, FollowsARenameAndNeedsNoCodeForWhatAQuerySelects) {
 TEST(DropAfterAProgram, IsNeverMerelyPostponed) {
   for (const std::string drop : {"DROP TABLE stories", "DROP TABLE tags", "ALTER TABLE stories DROP title"}) {
     EXPECT_THAT(printed(objections_to({"ALTER TABLE stories ADD slug text", kAccepted + program(kLoop), drop})),
-                AllOf(HasSubstr("replace the program"), Not(HasSubstr("later release"))));
+                AllOf(HasSubstr("deploy code that writes both places"), Not(HasSubstr("later release"))));
   }
+}
+
+TEST(DropAfterAProgram, OffersSqlOnlyWhereSplitCanKeepItCurrent) {
+  const auto advice = [](const std::string& addition, const std::string& drop) {
+    return printed(objections_to({addition, kAccepted + program(kLoop), drop}));
+  };
+  const std::string column = "ALTER TABLE stories ADD slug text";
+  const std::string table = "CREATE TABLE titles (story_id bigint PRIMARY KEY REFERENCES stories, title text)";
+  EXPECT_THAT(advice(column, "ALTER TABLE stories DROP title"), HasSubstr("with an UPDATE"));
+  EXPECT_THAT(advice(table, "ALTER TABLE stories DROP title"), HasSubstr("with an INSERT"));
+  EXPECT_THAT(advice(column, "DROP TABLE stories"), Not(HasSubstr("keeps current")));
+  EXPECT_THAT(advice("ALTER TABLE tags ADD slug text", "ALTER TABLE stories DROP title"),
+              Not(HasSubstr("keeps current")));
 }
 
 }  // namespace

@@ -77,10 +77,10 @@ class Wording {
         question.instead = edit_fix(kCopyBothWays);
         return;
       case Doubt::Kind::kNamedByProgram:
-        return ask_about_program(trace_, drop_, doubt_.site, question);
+        return ask_about_program(trace_, drop_, doubt_.site, dialect_, question);
       case Doubt::Kind::kUnreadCode:
         if (trace_.runs[doubt_.site.run].script->captured.tool_reason)
-          return ask_about_program(trace_, drop_, doubt_.site, question);
+          return ask_about_program(trace_, drop_, doubt_.site, dialect_, question);
         question.problem = act() + ", and " + there() + " runs code that Syzygy cannot read, which may copy it";
         question.instead = edit_fix("write that code as plain SQL, or move the drop to a later release");
         return;

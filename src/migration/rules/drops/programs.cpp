@@ -48,6 +48,19 @@ void add_selected_columns(const Statement& query, const KnownTable& table, Progr
   for (const std::string& name : selected) words.add(name);
 }
 
+// The SQL that split could keep current in place of the program; empty if the release has no place for such a copy.
+std::string_view sql_for_program(const Trace& trace, const Removal& drop, Dialect dialect) {
+  const HolderId table = trace.holders[drop.holder].table;
+  if (dialect != Dialect::kPostgres || table == drop.holder) return {};
+  for (HolderId id = trace.first_holder; id < trace.holders.size(); ++id) {
+    if (trace.holders[id].table == table && trace.is_new(id)) return kReplaceProgramWithUpdate;
+  }
+  const auto related = trace.neighbours.find(table);
+  const auto is_new = [&](HolderId other) { return trace.is_new(other); };
+  return related != trace.neighbours.end() && std::ranges::any_of(related->second, is_new) ? kReplaceProgramWithInsert
+                                                                                           : "";
+}
+
 }  // namespace
 
 void trace_program(std::span<const Statement> statements, std::span<const Analysis> analyses,
@@ -95,14 +108,17 @@ std::optional<Doubt> copy_by_program(const Trace& trace, const Removal& drop) {
   return Doubt{Doubt::Kind::kNamedByProgram, last->site};
 }
 
-void ask_about_program(const Trace& trace, const Removal& drop, const Site& step, DropQuestion& question) {
+void ask_about_program(const Trace& trace, const Removal& drop, const Site& step, Dialect dialect,
+                       DropQuestion& question) {
   const std::string source = trace.described(drop.holder);
   question.answer = &kCopyLosesWrites;
   question.problem = "drops " + source + ", which tool step " + trace.runs[step.run].script->path;
   if (trace.in_release(step)) {
     question.problem += " may copy. Nothing keeps such a copy current during the rollout";
     question.question = "May writes to " + trace.named(drop.holder) + " or its copy be lost during the rollout?";
-    question.instead = edit_fix(std::string(kReplaceProgramWithSql) + "; or, " + way_to_run_program_late().words);
+    question.instead = way_to_run_program_late();
+    if (const std::string_view sql = sql_for_program(trace, drop, dialect); !sql.empty())
+      question.instead.words.insert(0, std::string(sql) + "; or, ");
     question.is_specific = true;
     return;
   }

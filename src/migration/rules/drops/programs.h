@@ -20,6 +20,7 @@ void trace_program(std::span<const Statement> statements, std::span<const Analys
 std::optional<Doubt> copy_by_program(const Trace& trace, const Removal& drop);
 
 // REQUIRES: `step` is in a tool step.
-void ask_about_program(const Trace& trace, const Removal& drop, const Site& step, DropQuestion& question);
+void ask_about_program(const Trace& trace, const Removal& drop, const Site& step, Dialect dialect,
+                       DropQuestion& question);
 
 }  // namespace syzygy::migration::drop_rule

@@ -13,9 +13,12 @@
 
 namespace syzygy::migration {
 
-inline constexpr std::string_view kReplaceProgramWithSql =
-    "replace the program with an UPDATE or INSERT ... SELECT where the column or table is added, which split keeps "
-    "current";
+inline constexpr std::string_view kReplaceProgramWithUpdate =
+    "if each new value depends only on its own row, replace the program with an UPDATE where the column is added, "
+    "which split keeps current";
+inline constexpr std::string_view kReplaceProgramWithInsert =
+    "if each row's values move unchanged to one row of the new table, replace the program with an INSERT ... SELECT "
+    "where that table is added, which split keeps current";
 inline constexpr std::string_view kLaterFillRepairsInserts =
     "If SQL cannot derive the column, repeat post-deploy for all rows; filling NULLs repairs only inserts.";
 
