@@ -11,7 +11,7 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   drops/history.cpp drops/holders.cpp drops/lint_forms.cpp drops/routines.cpp drops/trace.cpp drops/tracer.cpp
   # What several rules share
   common/late_changes.cpp common/later_drops.cpp common/messages.cpp common/partitioned.cpp common/replaced.cpp common/table_move.cpp
-  common/type_family.cpp
+  common/shared_commit.cpp common/type_family.cpp
   # Rules that stop nothing
   advice/bad_ignore.cpp advice/char_column.cpp advice/create_partition.cpp advice/create_trigger.cpp advice/detach_partition.cpp
   advice/drop_cascade.cpp advice/dropped_data.cpp advice/half_widened_key.cpp advice/hidden_invalid_index.cpp advice/identifier_too_long.cpp
@@ -57,7 +57,7 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   # Migrations that are programs
   tool_steps/advice.cpp tool_steps/locks.cpp tool_steps/reads.cpp drops/programs.cpp loses_data/missed_writes.cpp
   # What concerns only some clients
-  common/large_numbers.cpp fails_release/rows_written_back.cpp verdict/client_rules.cpp
+  common/large_numbers.cpp fails_release/rows_written_back.cpp verdict/client_rules.cpp fails_release/ambiguous_call.cpp
   repeatables/order.cpp
   # Compares the keys between the stages with the final ones
   keys/key_gaps.cpp keys/leaving_keys.cpp fails_release/dropped_column_blocks_deletes.cpp fails_release/dropped_column_default.cpp

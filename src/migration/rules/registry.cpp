@@ -11,6 +11,7 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::array kAll = {&kAddNotNullColumn,
+                             &kAmbiguousCall,
                              &kChangeType,
                              &kChangedIncrement,
                              &kChangedKeyAction,

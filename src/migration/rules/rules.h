@@ -6,6 +6,7 @@
 namespace syzygy::migration {
 
 extern const Rule kAddNotNullColumn;
+extern const Rule kAmbiguousCall;
 extern const Rule kChangeType;
 extern const Rule kChangedIncrement;
 extern const Rule kChangedKeyAction;

@@ -9,7 +9,8 @@ void check_create_trigger(const Action& action, const Subject&, Report& report) 
   if (!creates || action.object.kind != ObjectKind::kTrigger) return;
   const std::string change = "puts " + describe(action.object) + " on " + describe(action.on);
   report.add(change + ", which blocks writes briefly and then fires on old code's writes", "", When::kBeforeDeployment);
-  report.add(change + ", which briefly blocks writes", "Put it in a short, separate migration with a lock_timeout.",
+  report.add(change + ", which briefly blocks writes",
+             "Keep its transaction short and set a lock_timeout, but do not part it from a fill that it continues.",
              When::kAfterDeployment);
 }
 
@@ -27,8 +28,8 @@ const Rule kCreateTrigger{
         "It takes a SHARE ROW EXCLUSIVE lock, so it waits for running writes and blocks new ones. Afterwards the "
         "trigger fires on the writes of every release that is running.",
     .safe =
-        "Put it in a short, separate migration with a lock_timeout, and make sure that the trigger accepts everything "
-        "that old code writes.",
+        "Keep its transaction short and set a lock_timeout, but do not part it from a fill that it continues. Make "
+        "sure that the trigger accepts everything that old code writes.",
     .claim = Claim{.lock = LockMode::kShareRowExclusive},
     .fires = {{.sql = "CREATE TRIGGER touched BEFORE UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION "
                       "suppress_redundant_updates_trigger()"}},

@@ -2,6 +2,7 @@
 
 #include "migration/rules/common/locked_archive.h"
 #include "migration/rules/common/messages.h"
+#include "migration/rules/common/shared_commit.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/tool_steps/advice.h"
 #include "migration/rules/tool_steps/reads.h"
@@ -101,7 +102,7 @@ void check_work_under_lock(const Action& action, const Subject& subject, Report&
       std::string(subject.held_on.kind == ObjectKind::kIndex ? "the table of " : "") + describe(subject.held_on);
   const auto message = [work, blocked](const std::string& line) { return work + " while " + line + blocked; };
   report.add({.message = message("line " + std::to_string(since.line)),
-              .safe = loop.empty() ? "" : safe_form_of_loop(subject.orm),
+              .safe = loop.empty() ? advice_for_shared_commit(subject) : safe_form_of_loop(subject.orm),
               .citation = Citation{since, message}});
 }
 

@@ -4,6 +4,7 @@
 
 #include "migration/rules/cannot_run/backfill_obstacle.h"
 #include "migration/rules/common/late_changes.h"
+#include "migration/rules/common/shared_commit.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"
 #include "migration/schema/names.h"
@@ -65,6 +66,8 @@ bool in_body(const Subject& subject) {
 }
 
 Report::Entry with_batches_advice(std::string message, const Subject& subject) {
+  if (std::string advice = advice_for_shared_commit(subject); !advice.empty())
+    return {std::move(message), std::move(advice)};
   const Statement& statement = subject.statement();
   const std::string by_hand =
       "for one range of rows at a time, in the same stage; " + std::string(kBatchesCommit) + ".";

@@ -5,12 +5,24 @@
 namespace syzygy::migration {
 namespace {
 
+// Whether the transaction has created an overload that takes the routine's calls.
+bool is_replaced_by_overload(const Action& drop, const Subject& subject) {
+  const Routine* old = drops(drop, ObjectKind::kFunction) ? subject.schema.routine(drop) : nullptr;
+  return old != nullptr && subject.any_nearby([&](const Action& action, const Statement& statement) {
+    const auto index = static_cast<std::size_t>(&statement - subject.statements.data());
+    return action.is<op::CreateRoutine>() && same_object(action.object, drop.object) &&
+           signature_of(action) != old->signature && subject.given.in_one_transaction(index, subject.index) &&
+           Routine(action.get<op::CreateRoutine>()).shares_calls_with(*old);
+  });
+}
+
 void check_drop_routine_or_type(const Action& action, const Subject& subject, Report& report) {
   const bool ours = drops(action, ObjectKind::kFunction) || drops(action, ObjectKind::kType) ||
                     drops(action, ObjectKind::kDomain) || drops(action, ObjectKind::kSequence) ||
                     drops(action, ObjectKind::kExtension);
   if (!ours) return;
   if (is_recreated_later(action.object, subject) || is_named_here(action.object, subject)) return;
+  if (is_replaced_by_overload(action, subject)) return;
   report.add("drops " + describe(action.object) + " while old code may still use it");
 }
 
@@ -26,8 +38,8 @@ const Rule kDropRoutineOrType{
     .when = When::kBeforeDeployment,
     .triggers =
         "DROP FUNCTION, PROCEDURE, TYPE, DOMAIN, SEQUENCE or EXTENSION before the deployment, unless the same "
-        "transaction recreates the object. If the migration renamed it first, rename-routine-or-type reports it "
-        "instead.",
+        "transaction recreates the object, or creates an overload for the same number of arguments. If the migration "
+        "renamed it first, rename-routine-or-type reports it instead.",
     .why = "Old code, or a default, trigger or view that it relies on, still calls it or casts to it.",
     .safe = R"sql(-- post_deploy, once no old code is running
 DROP FUNCTION order_count();)sql",
