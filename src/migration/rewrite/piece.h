@@ -106,6 +106,7 @@ struct Piece {
   Footprint footprint;
   ObjectName replaces_key_of;            // it drops a unique index of this table, and the migration adds an equal key
   std::vector<std::size_t> uses_copies;  // the commands of the bridged renames whose new names it can use early
+  std::size_t commit_group = 0;          // unless it is zero, the pieces that have it must commit together
   std::size_t round = 0;
 
   [[nodiscard]] const Action& subject() const { return analysis.actions.front(); }
@@ -117,6 +118,9 @@ struct Piece {
   [[nodiscard]] bool delayed() const { return timing == Timing::kDelayed; }
   [[nodiscard]] bool scans() const { return reads == Reads::kEveryRow; }
   [[nodiscard]] bool ends_bridge() const { return is(Role::kEndsBridge) || is(Role::kSwaps); }
+  [[nodiscard]] bool shares_commit_with(const Piece& other) const {
+    return commit_group != 0 && commit_group == other.commit_group;
+  }
 
   // Gives it a stage of its own.
   void pin_to(Stage own) {

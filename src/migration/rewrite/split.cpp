@@ -14,6 +14,7 @@
 #include "migration/rewrite/choose/rewriter.h"
 #include "migration/rewrite/choose/safe_stages.h"
 #include "migration/rewrite/choose/spelling.h"
+#include "migration/rewrite/choose/written_order.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/patterns/disabled_triggers.h"
 #include "migration/rewrite/patterns/enum_replacement.h"
@@ -22,9 +23,11 @@
 #include "migration/rewrite/schedule/draft_checks.h"
 #include "migration/rewrite/schedule/late_archives.h"
 #include "migration/rewrite/schedule/late_triggers.h"
+#include "migration/rewrite/schedule/marked_stage.h"
 #include "migration/rewrite/schedule/opened_rows.h"
 #include "migration/rewrite/schedule/renames_in_routines.h"
 #include "migration/rewrite/schedule/schedule.h"
+#include "migration/rewrite/schedule/shared_commits.h"
 #include "migration/rewrite/sql/reverse_expressions.h"
 #include "migration/rewrite/write/draft_text.h"
 #include "migration/rewrite/write/origins.h"
@@ -156,6 +159,9 @@ class Splitter {
     if (!unchanged || needs_marker(draft_.files.front().stage)) SYZYGY_TRY(check_isolation(draft_));
     if (unchanged) {
       if (needs_marker(draft_.files.front().stage)) return with_marker(draft_.files.front().stage);
+      if (const auto marker = marked_stage(draft_))
+        return nothing("it is marked " + std::string(to_string(*marker)) +
+                       ", and split rewrites none of its statements");
       const bool post = draft_.files.front().stage == Stage::kPostDeploy;
       return nothing(
           "all of its statements are " + std::string(to_string(draft_.files.front().stage)) +
@@ -190,10 +196,12 @@ class Splitter {
   Result<void> cut_and_check_pieces() {
     keep_openings_with_drops(draft_);
     keep_archives_late(draft_);
-    SYZYGY_TRY(cut_into_pieces(draft_.has_post_stage()));
+    keep_fills_whole_for_triggers(draft_);
+    const bool has_post_stage = draft_.has_post_stage() || marked_stage(draft_) == Stage::kPostDeploy;
+    SYZYGY_TRY(cut_into_pieces(has_post_stage));
     // Once the file is rewritten, the application writes between its parts, and some statements need protection from
     // that.
-    if (!draft_.has_post_stage() && draft_.rewritten) SYZYGY_TRY(cut_into_pieces(true));
+    if (!has_post_stage && draft_.rewritten) SYZYGY_TRY(cut_into_pieces(true));
     SYZYGY_TRY(check_triggers_are_skipped(draft_));
     SYZYGY_TRY(check_columns(draft_));
     place_early_key_drops(draft_, early_key_drops_);
@@ -210,7 +218,11 @@ class Splitter {
       piece.footprint = footprint_of(draft_.options.dialect, {written}, {piece.analysis}, draft_.directory);
     }
     std::ranges::move(place_routines_with_renames(draft_), std::back_inserter(notes_));
+    SYZYGY_TRY(group_dependent_statements(draft_));
     assign_stages(draft_.pieces, draft_.schema);
+    if (draft_.options.has_new_recipes) rename_indexes_after_drops(draft_.pieces);
+    SYZYGY_TRY(hold_marked_stage(draft_));
+    group_replaced_code(draft_);
     SYZYGY_TRY(drop_impossible_repeats());
     SYZYGY_TRY(check_stages(draft_));
     std::ranges::move(batch_answered_changes(draft_), std::back_inserter(notes_));
@@ -527,10 +539,17 @@ Result<SplitResult> split_as_spelled(const Migration& migration, const Schema& b
   return splitter.blame_early_cleanup(std::move(split.error()), options);
 }
 
-Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
+Result<SplitResult> split_in_any_spelling(const Migration& migration, const Schema& before,
+                                          const SplitOptions& options) {
   if (has_own_transactions(options.dialect, migration.up)) return split_transactions(migration, before, options);
   return in_best_spelling(migration, before, options,
                           [&](const SplitOptions& spelled) { return split_as_spelled(migration, before, spelled); });
+}
+
+Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
+  return in_written_order(migration, options, [&](const SplitOptions& ordered) {
+    return split_in_any_spelling(migration, before, ordered);
+  });
 }
 
 // Some recipes replace the author's statements, with which those of a down migration could then not be matched.

@@ -73,9 +73,10 @@ struct SplitOptions {
   // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
   std::span<const GeneratedStep> written_steps = {};
   bool has_new_recipes = true;  // false: only those whose absence a released `migrate` refuses; see missing_steps.h
-  bool is_respelled = false;    // set by choose/spelling.h
-  bool is_later_part = false;   // of a file with its own transactions, so `earlier` is not all that precedes it
-  bool both = false;            // --stage both without a line, until with_scoped_answers() has found its lines
+  bool keeps_authors_intent = true;  // see marked_stage.h and shared_commits.h; false: as in the steps of 0.6.0
+  bool is_respelled = false;         // set by choose/spelling.h
+  bool is_later_part = false;        // of a file with its own transactions, so `earlier` is not all that precedes it
+  bool both = false;                 // --stage both without a line, until with_scoped_answers() has found its lines
   std::set<std::size_t> oversized = {};  // the lines whose statements `check` rejects for their size
 
   [[nodiscard]] bool has_written(std::string_view text) const {

@@ -27,12 +27,20 @@ std::set<std::string> needing_split(const Config& config, const migration::Listi
   std::set<std::string> paths;
   if (!any_marked) return paths;
   for (const migration::Objection& one : project_verdict(migrations, pending, verdict_options(config)).objections) {
-    if (one.split_has_recipe) paths.insert(one.file);
+    // Without a recipe, split's refusal says why the locks remain.
+    const bool is_lock_of_sql =
+        one.consequence == migration::Consequence::kBlocksTable && !migrations[one.migration].up.captured.tool_reason;
+    if (one.split_has_recipe || is_lock_of_sql) paths.insert(one.file);
   }
   return paths;
 }
 
-// Such a file may need an earlier fill to run again first, or it would delete the rows that old code has inserted.
+std::string_view without_number(std::string_view name) {
+  return name.substr(std::min(name.find_first_not_of(".V0123456789"), name.size()));
+}
+
+}  // namespace
+
 bool deletes_nulls_late(const Config& config, const migration::Script& script) {
   const migration::Dialect dialect = dialect_of(config);
   if (!config.steps_files || script.stage != Stage::kPostDeploy) return false;
@@ -42,12 +50,6 @@ bool deletes_nulls_late(const Config& config, const migration::Script& script) {
                   migration::find_keyword(dialect, statement.text, "NULL") != std::string::npos;
          });
 }
-
-std::string_view without_number(std::string_view name) {
-  return name.substr(std::min(name.find_first_not_of(".V0123456789"), name.size()));
-}
-
-}  // namespace
 
 Result<std::vector<std::filesystem::path>> migrations_to_split(const Config& config, const migration::Listing& listing,
                                                                const std::string& base, const BranchFiles& branch) {

@@ -16,6 +16,9 @@ namespace syzygy::workflow {
 Result<std::vector<std::filesystem::path>> migrations_to_split(const Config& config, const migration::Listing& listing,
                                                                const std::string& base, const BranchFiles& branch);
 
+// Such a file may need an earlier fill to run again first, or it would delete the rows that old code has inserted.
+bool deletes_nulls_late(const Config& config, const migration::Script& script);
+
 // The names of a steps file whose migration the branch has renamed or renumbered.
 struct MovedSteps {
   std::string from;

@@ -14,6 +14,7 @@
 #include "migration/source/project_orm.h"
 #include "migration/source/text.h"
 #include "migration/sql/text/white_space.h"
+#include "workflow/edit/branch_migrations.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 
@@ -46,6 +47,11 @@ Draft SplitDrafts::with(const SplitAnswers& answers) const {
   if (!options) return refused(options.error());
   if (auto losses = losses_of(of_.migration, written_, *options, of_.project); !losses.empty())
     return refused("NEEDS_DECISION", std::move(losses));
+  const bool may_stay_whole =
+      answers.empty() && !of_.migration.steps_file && !deletes_nulls_late(of_.config, of_.migration.up);
+  if (may_stay_whole && is_meant_to_run_unsplit(of_.migration, written_, *options, of_.project))
+    return Draft{
+        {.parts = {}, .why_not = "it has a stage marker and accepts its locks, so it runs as written", .notes = {}}};
   Draft draft = draft_of(*options, answers);
   if (draft.files.empty() && draft.is_refused() && draft.verdict.only_asks) {
     options->record_stage = true;  // --stage, if given, is the answer

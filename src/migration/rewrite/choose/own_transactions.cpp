@@ -108,6 +108,7 @@ class TransactionSplitter {
     part.id = migration_.id;
     part.schema = migration_.schema;
     part.up.path = migration_.up.path;
+    if (options_.keeps_authors_intent) part.up.stage = migration_.up.stage;
     for (std::size_t i = first; i < end; ++i) part.up.text += chunks_.statements[i].text();
     part.up.text.erase(0, part.up.text.find_first_not_of('\n'));
     const std::string& lead = chunks_.statements[first].before;
@@ -163,7 +164,8 @@ class TransactionSplitter {
         for (const Action& action : analyses[i].actions) parts.back().purposes.push_back(purpose_of(action));
       }
     }
-    if (so_far == Stage::kPostDeploy && parts.front().stage == Stage::kPreDeploy) {
+    const bool begins_marked_file = result_.parts.empty() && part.up.stage;  // an addition may still go first
+    if (so_far == Stage::kPostDeploy && !begins_marked_file && parts.front().stage == Stage::kPreDeploy) {
       return refuse(first, "SPLIT_ORDER",
                     "a pre_deploy change follows a post_deploy transaction, and split does not reorder them");
     }

@@ -178,6 +178,7 @@ Result<Pieces> Rewriter::rewrite(const Context& context, const ClassifiedStateme
 }
 
 Piece Rewriter::accept(std::size_t statement, Piece prepared) {
+  recipes::note_unfinished_fill(context_of(statement), {prepared});
   schema_.apply(original_.analyses[statement]);
   prepared.command = ++commands_;
   return prepared;

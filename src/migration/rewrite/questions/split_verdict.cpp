@@ -1,14 +1,19 @@
 #include "migration/rewrite/questions/split_verdict.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "migration/rewrite/questions/refusal.h"
 #include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rules/common/late_changes.h"
+#include "migration/rules/linter/ignore.h"
 #include "migration/rules/linter/step_origins.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/source/steps.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -127,6 +132,11 @@ Objection about_original(Objection objection, const Migration& original, const S
       answer = own->second.stage;
     if (!answer) answer = original.up.stage;
     if (objection.comes_first() && (!answer || objection.rule != kLateCascade.id)) answer = objection.stage;
+    const bool has_trigger = find_keyword(options.dialect, original.up.text, "TRIGGER") != std::string::npos;
+    if (objection.rule == kStaleFill.id && has_trigger) {  // split has left the fill to the file's own trigger
+      objection.alternative =
+          edit_fix("let the file's trigger set the column, or create that trigger in an earlier migration");
+    }
     objection.fixes = fixes_for_question(objection, source, answer,
                                          "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
     state_late_effects(options.dialect, written, objection.fixes);
@@ -154,20 +164,61 @@ void locate_in_original(Dialect dialect, const Migration& original, const Migrat
   objection.statement = excerpt(dialect, finding.origin->text, kObjectionStatementBytesMax);
 }
 
-}  // namespace
-
-std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
-                                  const SplitOptions& options, const ProjectVerdict& project) {
+// The objections to `original` as it is written, as a release of its own.
+std::vector<Objection> objections_to_unsplit(const Migration& original, const std::vector<Migration>& directory,
+                                             const SplitOptions& options, const ProjectVerdict& project,
+                                             bool blocking) {
   std::vector<bool> pending;
   pending.reserve(directory.size());
   for (const Migration& migration : directory) pending.push_back(&migration == &original);
   const VerdictOptions judged{.dialect = options.dialect,
                               .stages = options.stages,
+                              .blocking = blocking,
                               .severities = project.severities,
                               .released_with = project.released_with,
                               .checkpoints = project.checkpoints};
+  return judge_release(directory, pending, judged).objections;
+}
+
+// A file with a marker needs split only for its locks. Nullopt if it has none.
+std::optional<Fix> way_to_accept_locks(const Migration& original, const std::vector<Migration>& directory,
+                                       const SplitOptions& options, const ProjectVerdict& project) {
+  std::set<std::string_view> rules;
+  for (const Objection& objection : objections_to_unsplit(original, directory, options, project, true)) {
+    if (objection.consequence == Consequence::kBlocksTable) rules.insert(objection.rule);
+  }
+  if (rules.empty()) return std::nullopt;
+  return Fix{Fix::Kind::kIgnore,
+             std::string("if the application's queries may wait for the whole file, run the file as written")
+                 .append(kAddToFile),
+             fmt::format("-- syzygy:ignore-file {} because {}", fmt::join(rules, ", "), kReasonPlaceholder)};
+}
+
+bool ignores_locks_of_file(const Statement& statement) {
+  return std::ranges::any_of(statement.comments, [](const Comment& comment) {
+    const std::optional<Ignore> ignore = read_ignore(comment);
+    return ignore && ignore->file &&
+           std::ranges::count(ignore->rules, Consequence::kBlocksTable, &Rule::consequence) > 0;
+  });
+}
+
+}  // namespace
+
+bool is_meant_to_run_unsplit(const Migration& original, const std::vector<Migration>& directory,
+                             const SplitOptions& options, const ProjectVerdict& project) {
+  if (!original.up.stage) return false;
+  const auto statements = statements_of(options.dialect, original.up).value_or(std::vector<Statement>{});
+  const auto needs_split = [](const Objection& objection) {
+    return objection.consequence == Consequence::kBlocksTable || objection.split_has_recipe;
+  };
+  return std::ranges::any_of(statements, ignores_locks_of_file) &&
+         std::ranges::none_of(objections_to_unsplit(original, directory, options, project, true), needs_split);
+}
+
+std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
+                                  const SplitOptions& options, const ProjectVerdict& project) {
   std::vector<Diagnostic> losses;
-  for (const Objection& objection : judge_release(directory, pending, judged).objections) {
+  for (const Objection& objection : objections_to_unsplit(original, directory, options, project, false)) {
     if (objection.comes_first() && !objection.split_has_recipe) losses.push_back(diagnostic_of(objection));
   }
   return losses;
@@ -175,8 +226,13 @@ std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<M
 
 void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
                           const SplitOptions& options, const ProjectVerdict& project) {
-  if (std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) == 0) return;
-  if (!original.up.stage) {
+  const bool offers_unsplit =
+      std::erase_if(diagnostic.fixes, [](const Fix& fix) { return fix.code == unsplit_fix().code; }) > 0;
+  if (original.up.stage) {
+    const bool is_of_split = diagnostic.rule.empty();  // a rule's finding has its own ignore comment
+    if (auto accept = is_of_split ? way_to_accept_locks(original, directory, options, project) : std::nullopt)
+      diagnostic.fixes.push_back(std::move(*accept));
+  } else if (offers_unsplit) {
     MarkerAdvice markers = markers_for(directory, static_cast<std::size_t>(&original - directory.data()),
                                        {.dialect = options.dialect,
                                         .stages = options.stages,
@@ -186,7 +242,8 @@ void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, con
     diagnostic.fixes.insert(diagnostic.fixes.end(), markers.fixes.begin(), markers.fixes.end());
     diagnostic.notes.insert(diagnostic.notes.end(), markers.notes.begin(), markers.notes.end());
   }
-  if (diagnostic.fixes.empty()) diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
+  if (offers_unsplit && diagnostic.fixes.empty())
+    diagnostic.fixes.push_back(edit_fix("divide the file into several migrations"));
 }
 
 SplitVerdict judge_split(const Migration& original, const std::vector<Migration>& directory,

@@ -34,7 +34,13 @@ struct ProjectVerdict {
 std::vector<Diagnostic> losses_of(const Migration& original, const std::vector<Migration>& directory,
                                   const SplitOptions& options, const ProjectVerdict& project);
 
-// Replaces unsplit_fix() with the markers that would break no release.
+// Whether the author has given the file a stage and accepted its locks with ignore-file, so that `check` needs no
+// split.
+bool is_meant_to_run_unsplit(const Migration& original, const std::vector<Migration>& directory,
+                             const SplitOptions& options, const ProjectVerdict& project);
+
+// Replaces unsplit_fix() with the markers that would break no release. A file that has a marker is instead offered the
+// comment that accepts its locks.
 void offer_unsplit_stages(Diagnostic& diagnostic, const Migration& original, const std::vector<Migration>& directory,
                           const SplitOptions& options, const ProjectVerdict& project);
 

@@ -165,8 +165,8 @@ Replacement fill_once(const Context& context, const Action& action, const Classi
         "fills column " + update.assigned.front() + " of " + describe(action.object) +
             " as part of a larger statement, so rows that old code writes later would stay unfilled",
         "May " + update.assigned.front() + " stay unfilled in the rows that old code writes after this statement?",
-        {edit_fix("if old code's rows need the value too, write the UPDATE as a statement of its own, which split can "
-                  "keep current"),
+        {edit_fix("if old code's rows need the value too, and that depends only on its own row, write the UPDATE as a "
+                  "statement of its own, which split can keep current"),
          stage_fix("if old code's later rows may stay unfilled, run the statement once, before the deployment",
                    Stage::kPreDeploy)});
   }

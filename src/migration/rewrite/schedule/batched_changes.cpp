@@ -92,6 +92,7 @@ bool must_commit_with(const SplitDraft& draft, const Piece& change, const Piece&
   if (&other < &change && other.subject().is<op::DisableRowSecurity>()) return true;
   if (other.statement == change.statement || other.stage != change.stage || other.outside() || !other.principal())
     return false;
+  if (change.shares_commit_with(other)) return true;
   if (is_one_of_two_runs(draft, change) && (!change.principal() || is_one_of_two_runs(draft, other))) return false;
   return std::ranges::any_of(other.analysis.actions, [&](const Action& action) {
     if (action.is<op::Begin>()) return true;

@@ -144,6 +144,18 @@ std::optional<std::size_t> restoring_piece(const SplitDraft& draft, std::size_t 
   return first;
 }
 
+// Whether pieces[index] only gives its name to an index that an earlier file has built, so the table never lacks one.
+bool renames_built_index(const SplitDraft& draft, std::size_t index, std::size_t dropping) {
+  const Action& rename = draft.pieces[index].subject();
+  if (!draft.options.has_new_recipes || !rename.is<op::RenameObject>()) return false;
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    const Action& build = draft.pieces[i].subject();
+    if (build.is<op::CreateIndex>() && same_object(build.object, rename.object))
+      return draft.file_of(i) < draft.file_of(dropping);
+  }
+  return false;
+}
+
 // What the migration's transaction drops and creates again, of whatever kind, is never missing at a commit.
 Result<void> check_recreated(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size() && !draft.migration.up.no_transaction; ++i) {
@@ -151,12 +163,24 @@ Result<void> check_recreated(const SplitDraft& draft) {
     for (const Action& gone : piece.analysis.actions) {
       if (!piece.principal() || !removes_existing(gone, draft.directory)) continue;
       const auto again = restoring_piece(draft, i, gone);
-      if (!again || draft.file_of(*again) == draft.file_of(i)) continue;
+      if (!again || draft.file_of(*again) == draft.file_of(i) || renames_built_index(draft, *again, i)) continue;
       const std::string what(gone.is<op::DropConstraint>() ? "constraint"
                              : gone.cascade                ? "dropped objects"
                                                            : to_string(gone.object.kind));
       return parted(draft, draft.pieces[*again].statement, piece.statement,
                     "the " + what + " would be missing in between");
+    }
+  }
+  return {};
+}
+
+Result<void> check_commit_groups(const SplitDraft& draft) {
+  for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
+    for (std::size_t j = 0; j < i; ++j) {
+      if (draft.pieces[i].shares_commit_with(draft.pieces[j]) && draft.file_of(i) != draft.file_of(j)) {
+        return parted(draft, draft.pieces[i].statement, draft.pieces[j].statement,
+                      "the application could meet one change without the other in between");
+      }
     }
   }
   return {};
@@ -259,6 +283,17 @@ bool may_bind_to_old_columns(const Piece& earlier, const Piece& later) {
          });
 }
 
+// In separate migrations, an object and the one that replaces it both exist during the deployment.
+Fix way_to_reorder(const Action& earlier, const Action& later) {
+  const ObjectKind kind = earlier.object.kind;
+  const bool replaces_code = earlier.is<op::Drop>() && later.is<op::Create>() && later.object.kind == kind &&
+                             (belongs_to_table(kind) || kind == ObjectKind::kFunction);
+  const std::string condition = replaces_code ? "if both releases work while the old and the new " +
+                                                    std::string(to_string(kind)) + " exist together"
+                                              : "if that line does not depend on this one";
+  return edit_fix(condition + ", move that line to a separate, earlier migration");
+}
+
 // Checks the pieces that would move after a later statement.
 Result<void> check_order(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
@@ -277,12 +312,11 @@ Result<void> check_order(const SplitDraft& draft) {
                             {edit_fix("move the pre_deploy subcommand to an earlier migration, or to a later release "
                                       "if that subcommand needs the other one")});
       }
-      auto refusal = draft.refuse(
-          earlier.statement, "SPLIT_ORDER",
-          "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
-              ", which is pre_deploy, and that may be unsafe: " + why,
-          {edit_fix("if that line does not depend on this one, move that line to a separate, earlier migration"),
-           unsplit_fix()});
+      auto refusal =
+          draft.refuse(earlier.statement, "SPLIT_ORDER",
+                       "this statement is post_deploy and would have to move after " + draft.line(later.statement) +
+                           ", which is pre_deploy, and that may be unsafe: " + why,
+                       {way_to_reorder(earlier.subject(), later.subject()), unsplit_fix()});
       refusal.error().metadata["other_line"] = std::to_string(draft.up.statements[later.statement].place.line);
       return refusal;
     }
@@ -356,7 +390,7 @@ Result<void> check_stages(const SplitDraft& draft) {
 
 Result<void> check_files(const SplitDraft& draft) {
   return first_refusal(draft, {check_openings, check_access, check_drops, check_renamed_types, check_recreated,
-                               check_transaction, check_bridged_tables});
+                               check_transaction, check_bridged_tables, check_commit_groups});
 }
 
 }  // namespace syzygy::migration

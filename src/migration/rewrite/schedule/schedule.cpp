@@ -89,10 +89,11 @@ bool is_indifferent_to_types(const Piece& piece) {
 // What succeeds with a column's NOT NULL also succeeds without it. Only the column's own swap expects to find it.
 bool is_indifferent_to_nulls(const Piece& earlier, const Piece& later) {
   const Action& first = earlier.analysis.actions.front();
-  const bool only_writes = std::ranges::all_of(earlier.analysis.actions, &Action::is<op::Write>);
-  return (only_writes || earlier.is(Piece::Role::kSwaps)) &&
+  const bool only_uses_rows = std::ranges::all_of(
+      earlier.analysis.actions, &Action::is<op::Write, op::CreateRoutine, op::CreateTrigger, op::CreateView>);
+  return (only_uses_rows || earlier.is(Piece::Role::kSwaps)) &&
          std::ranges::all_of(later.analysis.actions, [&](const Action& action) {
-           return action.is<op::DropNotNull>() && (only_writes || action.part != first.part);
+           return action.is<op::DropNotNull>() && (only_uses_rows || action.part != first.part);
          });
 }
 
@@ -454,6 +455,19 @@ bool delay_to_drops(std::vector<Piece>& pieces) {
   return moved;
 }
 
+// Puts the pieces of each Piece::commit_group in the last of their rounds. Returns whether any moved.
+bool delay_to_groups(std::vector<Piece>& pieces) {
+  bool moved = false;
+  for (Piece& piece : pieces) {
+    for (const Piece& other : pieces) {
+      if (!piece.shares_commit_with(other) || other.stage != piece.stage || other.round <= piece.round) continue;
+      piece.round = other.round;
+      moved = true;
+    }
+  }
+  return moved;
+}
+
 // Also within an array, a block or the body of a routine, but not as a part of other text.
 bool uses_label(const Piece& piece, const std::string& label) {
   return std::ranges::any_of(string_values(Dialect::kPostgres, piece.sql), [&](const std::string& text) {
@@ -555,14 +569,38 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   place_neutral(pieces);
 }
 
+void rename_indexes_after_drops(std::vector<Piece>& pieces) {
+  for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
+    const Action& first = piece->subject();
+    const auto is_late_on_its_name = [&](const Piece& earlier) {
+      const auto changes_name = [&](const Action& action) {
+        if (action.object.kind != ObjectKind::kIndex) return false;
+        if (first.is<op::RenameObject>())
+          return action.is<op::Drop, op::RenameObject>() && same_object(action.object, name_after(first));
+        // A COMMENT or a DROP must find the index under the name that such a rename gives it.
+        return action.is<op::RenameObject>() && (piece->neutral() || first.is<op::Drop>()) &&
+               must_precede(earlier, *piece);
+      };
+      return earlier.stage == Stage::kPostDeploy && std::ranges::any_of(earlier.analysis.actions, changes_name);
+    };
+    if (!piece->setting() && std::any_of(pieces.begin(), piece, is_late_on_its_name)) piece->stage = Stage::kPostDeploy;
+  }
+}
+
 void assign_rounds(std::vector<Piece>& pieces, const Schema& before) {
   mark_used_enum_values(pieces);
   move_final_pieces(pieces, before);
   move_delayed(pieces, before);
   follow_earlier_pieces(pieces, before);
+  // A group that needs a commit between its own pieces never settles, and check_files() then refuses it.
+  constexpr std::size_t kGroupDelaysMax = 8;
+  std::size_t group_delays = 0;
+  const auto delay = [&] {
+    return delay_to_users(pieces) || delay_to_drops(pieces) ||
+           (group_delays++ < kGroupDelaysMax && delay_to_groups(pieces));
+  };
   // A piece that is delayed takes everything that depends on it along.
-  for (std::size_t passes = 0; passes < pieces.size() && (delay_to_users(pieces) || delay_to_drops(pieces)); ++passes)
-    follow_earlier_pieces(pieces, before);
+  for (std::size_t passes = 0; passes < pieces.size() && delay(); ++passes) follow_earlier_pieces(pieces, before);
   for (std::size_t i = pieces.size(); i-- > 0;) create_with_first_use(pieces, i);
 }
 

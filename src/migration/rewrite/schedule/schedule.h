@@ -15,6 +15,10 @@ namespace syzygy::migration {
 // Sets the stage of neutral pieces, and of those that must stay with the piece that replaces what they drop.
 void assign_stages(std::vector<Piece>& pieces, const Schema& before);
 
+// An index that takes the name of another waits until that one is dropped or renamed, after the deployment.
+// REQUIRES: assign_stages().
+void rename_indexes_after_drops(std::vector<Piece>& pieces);
+
 // Sets Piece::round, and may reorder independent pieces. Within a stage, rounds run in order; within a round, one
 // transaction runs first, then each piece that must run outside a transaction. After the deployment, what can
 // fail runs before what the previous release would miss, unless it depends on that.

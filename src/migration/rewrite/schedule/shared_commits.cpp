@@ -1,0 +1,225 @@
+#include "migration/rewrite/schedule/shared_commits.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "migration/rewrite/schedule/bridged_tables.h"
+#include "migration/rewrite/schedule/marked_stage.h"
+#include "migration/rules/common/messages.h"
+#include "migration/schema/overloads.h"
+#include "migration/sql/text/keywords.h"
+
+namespace syzygy::migration {
+namespace {
+
+bool has_shared_commits(const SplitDraft& draft) {
+  return draft.options.dialect == Dialect::kPostgres && draft.options.keeps_authors_intent &&
+         !draft.migration.up.no_transaction;
+}
+
+// Merges the groups that the members are in already.
+void commit_together(std::vector<Piece>& pieces, const std::vector<Piece*>& members) {
+  if (members.size() < 2) return;
+  const std::size_t group = std::ranges::max_element(pieces, {}, &Piece::commit_group)->commit_group + 1;
+  for (Piece* member : members) {
+    const std::size_t earlier = member->commit_group;
+    for (Piece& piece : pieces) {
+      if (&piece == member || (earlier != 0 && piece.commit_group == earlier)) piece.commit_group = group;
+    }
+  }
+}
+
+// ---- A fill and its trigger
+
+// A statement that writes rows, and the later ones that set up a trigger on a table which it uses.
+struct FillBeforeTrigger {
+  std::size_t fill = 0;
+  ObjectName table;
+  std::vector<std::size_t> triggers = {};
+};
+
+// A fill whose source the file drops is a move, and renames_in_routines.h places the function that follows it.
+bool replaces_function_for(const SplitDraft& draft, std::size_t statement, const Action& fill) {
+  const Action& routine = draft.effects[statement].actions.front();
+  const auto runs_it = [&](const KnownTrigger* trigger) {
+    return same_object(trigger->definition.function, routine.object);
+  };
+  const auto drops_column = [&](const Analysis& other) {
+    return std::ranges::any_of(other.actions, [&](const Action& action) {
+      return action.is<op::DropColumn>() && same_object(action.object, fill.object);
+    });
+  };
+  return is_trigger_function(routine) && std::ranges::any_of(draft.directory.triggers().of(fill.object), runs_it) &&
+         has_any_name(draft.up.statements[statement].text, columns_of(fill), kRoutineBodyDepth) &&
+         std::ranges::none_of(draft.effects, drops_column);
+}
+
+// With --stage, the author can put the fill or the trigger after the deployment, and so part them.
+bool is_deferred_by_answer(const SplitDraft& draft, std::size_t statement) {
+  return draft.answer_for(statement) == Stage::kPostDeploy && marked_stage(draft) != Stage::kPostDeploy;
+}
+
+std::optional<FillBeforeTrigger> triggers_after(const SplitDraft& draft, std::size_t statement) {
+  const Analysis& analysis = draft.effects[statement];
+  const Action& fill = analysis.actions.front();
+  if (!fill.is<op::Write, op::CreateTableAs>() || is_deferred_by_answer(draft, statement)) return std::nullopt;
+  FillBeforeTrigger found{statement, fill.object};
+  for (std::size_t i = statement + 1; i < draft.up.last; ++i) {
+    const auto watches_its_table = [&](const Action& action) {
+      const auto is_watched = [&](const ObjectName& name) { return same_object(name, action.on); };
+      return action.is<op::CreateTrigger>() &&
+             (is_watched(fill.object) || std::ranges::any_of(analysis.names, is_watched));
+    };
+    const auto trigger = std::ranges::find_if(draft.effects[i].actions, watches_its_table);
+    const bool creates_trigger = trigger != draft.effects[i].actions.end();
+    if (is_deferred_by_answer(draft, i) || (!creates_trigger && !replaces_function_for(draft, i, fill))) continue;
+    if (creates_trigger && found.triggers.empty()) found.table = trigger->on;
+    found.triggers.push_back(i);
+  }
+  return found.triggers.empty() ? std::nullopt : std::optional(std::move(found));
+}
+
+// Whether the action's lock keeps the application's writes out until the trigger exists.
+bool locks_for_fill(const Action& action, const FillBeforeTrigger& found, const Action& fill) {
+  if (action.is<op::Lock>()) return same_object(action.object, found.table);
+  return action.is<op::AddColumn>() && same_object(action.object, fill.object) && fill.is<op::Update>() &&
+         names_any(fill, {&action.part, 1});
+}
+
+void group_fill(SplitDraft& draft, const FillBeforeTrigger& found) {
+  const Action& fill = draft.effects[found.fill].actions.front();
+  const auto locks = [&](const Action& action) { return locks_for_fill(action, found, fill); };
+  std::vector<Piece*> members;
+  for (Piece& piece : draft.pieces) {
+    if (!piece.principal()) continue;
+    const bool is_lock = piece.statement < found.fill && std::ranges::any_of(piece.analysis.actions, locks);
+    if (!is_lock && members.empty()) continue;  // without a lock, the author's file has the same gap
+    if (is_lock || piece.statement == found.fill || std::ranges::count(found.triggers, piece.statement) > 0)
+      members.push_back(&piece);
+  }
+  commit_together(draft.pieces, members);
+}
+
+// ---- A routine and the overload that it replaces
+
+// The action of the piece that drops an overload whose calls `created` makes ambiguous; nullptr if there is none.
+const Action* ambiguous_drop(const SplitDraft& draft, const Piece& piece, const Action& created) {
+  const auto found = std::ranges::find_if(piece.analysis.actions, [&](const Action& drop) {
+    if (!drops(drop, ObjectKind::kFunction) || !same_object(drop.object, created.object)) return false;
+    const auto ambiguous =
+        made_ambiguous_by(Routine(created.get<op::CreateRoutine>()), created.object, draft.directory);
+    return std::ranges::count(ambiguous, draft.directory.routine(drop)) > 0;
+  });
+  return found != piece.analysis.actions.end() ? &*found : nullptr;
+}
+
+std::unexpected<Error> ask_about_overloads(const SplitDraft& draft, const Piece& drop, const Action& dropped,
+                                           const Action& created) {
+  const std::string was = dropped.object.name + draft.directory.routine(dropped)->signature;
+  const std::string is = created.object.name + signature_of(created);
+  return refusal_at(
+      Dialect::kPostgres, draft.migration.up.path, draft.up.statements[drop.statement],
+      {"SPLIT_STAGE_NEEDED",
+       "replaces function " + was + " with " + is +
+           ". While both exist, a call can fail with \"is not unique\", so one transaction must replace the function",
+       "Which release can call both versions of " + describe(created.object) + "?",
+       {stage_fix("if old code's calls also work with " + is + ", replace the function before the deployment",
+                  Stage::kPreDeploy),
+        stage_fix("if new code's calls also work with " + was + ", replace the function once old code has stopped",
+                  Stage::kPostDeploy),
+        edit_fix("if each release needs its own version, give the new function another name")}});
+}
+
+Result<void> group_overloads(SplitDraft& draft, Piece& creation) {
+  for (Piece& drop : draft.pieces) {
+    const Action* dropped = &drop != &creation ? ambiguous_drop(draft, drop, creation.subject()) : nullptr;
+    if (dropped == nullptr) continue;
+    commit_together(draft.pieces, {&drop, &creation});
+    if (drop.neutral() || creation.neutral() || drop.stage == creation.stage) continue;
+    const std::optional<Stage> answer = draft.answer_for(drop.statement);
+    if (!answer) return ask_about_overloads(draft, drop, *dropped, creation.subject());
+    drop.stage = creation.stage = *answer;
+    draft.rewritten = draft.rewritten || draft.migration.up.stage != answer;  // only steps can record the answer
+  }
+  return {};
+}
+
+// ---- Replaced code
+
+// Whether the action changes what the application's statements run.
+bool redefines_code(const SplitDraft& draft, const Action& action) {
+  if (action.is<op::CreateTrigger, op::CreatePolicy, op::CreateRule>()) return draft.directory.exists(action.on);
+  return action.is<op::CreateRoutine, op::CreateView>() && draft.directory.exists(action.object);
+}
+
+bool is_used_by_code(const SplitDraft& draft, const ObjectName& table, const Piece& code) {
+  const auto runs_it = [&](const KnownTrigger* trigger) {
+    return same_object(trigger->definition.function, code.subject().object);
+  };
+  return has_any_name(code.sql, {&table.name, 1}, kRoutineBodyDepth) ||
+         std::ranges::any_of(draft.directory.triggers().of(table), runs_it);
+}
+
+// Whether the new code and the old one may each be wrong on the other side of the action.
+bool goes_with_code(const SplitDraft& draft, const Action& action, std::span<const Piece* const> code) {
+  if (action.is<op::Drop, op::RenameObject>())
+    return belongs_to_table(action.object.kind) ||
+           (action.is<op::RenameObject>() && action.object.kind == ObjectKind::kFunction);
+  return action.is<op::Write, op::Truncate, op::Lock, op::SetDefault>() &&
+         std::ranges::any_of(code, [&](const Piece* piece) { return is_used_by_code(draft, action.object, *piece); });
+}
+
+}  // namespace
+
+void keep_fills_whole_for_triggers(SplitDraft& draft) {
+  if (!has_shared_commits(draft) || draft.options.organize || !draft.options.reverses.empty()) return;
+  for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
+    const Action& fill = draft.effects[i].actions.front();
+    if (!fill.is<op::Update>() || draft.classified[i].whole.verdict != Verdict::kPreDeploy) continue;
+    const std::optional<FillBeforeTrigger> found = triggers_after(draft, i);
+    const auto adds_its_column = [&](const Analysis& earlier) {
+      return std::ranges::any_of(earlier.actions, [&](const Action& action) {
+        return action.is<op::AddColumn>() && locks_for_fill(action, *found, fill);
+      });
+    };
+    if (found && std::ranges::any_of(std::span(draft.effects).first(i), adds_its_column))
+      draft.up.prepared.try_emplace(i, principal_piece(Stage::kPreDeploy));
+  }
+}
+
+Result<void> group_dependent_statements(SplitDraft& draft) {
+  if (!has_shared_commits(draft)) return {};
+  for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
+    if (const auto found = triggers_after(draft, i)) group_fill(draft, *found);
+  }
+  for (Piece& piece : draft.pieces) {
+    if (piece.principal() && piece.subject().is<op::CreateRoutine>()) SYZYGY_TRY(group_overloads(draft, piece));
+  }
+  return {};
+}
+
+void group_replaced_code(SplitDraft& draft) {
+  const std::optional<Stage> marker = marked_stage(draft);
+  if (!marker || !has_shared_commits(draft)) return;
+  const auto can_join = [&](const Piece& piece) {
+    return piece.principal() && piece.stage == marker && !piece.outside() && !piece.ends_bridge();
+  };
+  std::vector<const Piece*> code;
+  for (const Piece& piece : draft.pieces) {
+    if (can_join(piece) && redefines_code(draft, piece.subject())) code.push_back(&piece);
+  }
+  if (code.empty()) return;
+  std::vector<Piece*> members;
+  for (Piece& piece : draft.pieces) {
+    if (!can_join(piece) || (std::ranges::count(code, &piece) == 0 && !goes_with_code(draft, piece.subject(), code)))
+      continue;
+    piece.reads = Piece::Reads::kFewRows;  // otherwise it would get a transaction of its own
+    members.push_back(&piece);
+  }
+  commit_together(draft.pieces, members);
+}
+
+}  // namespace syzygy::migration

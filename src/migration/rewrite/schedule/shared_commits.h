@@ -1,0 +1,24 @@
+// shared_commits.h - finds the statements that are correct only if they commit together, as they do in the author's
+// file, and gives their pieces one Piece::commit_group:
+//
+// - a fill, the statement whose lock covers it, and the trigger that takes over from it;
+// - a routine, and the drop of an overload whose calls it would make ambiguous;
+// - in a file with a stage marker, the code that it replaces, and the changes to the rows that this code uses.
+//
+// Pure; PostgreSQL only.
+#pragma once
+
+#include "migration/rewrite/draft.h"
+
+namespace syzygy::migration {
+
+// Keeps such a fill of new columns from the recipes. Call it before the statements are cut into pieces.
+void keep_fills_whole_for_triggers(SplitDraft& draft);
+
+// The first two kinds. Call it before assign_stages(). Errors: SPLIT_STAGE_NEEDED.
+Result<void> group_dependent_statements(SplitDraft& draft);
+
+// The third kind. REQUIRES: hold_marked_stage().
+void group_replaced_code(SplitDraft& draft);
+
+}  // namespace syzygy::migration
