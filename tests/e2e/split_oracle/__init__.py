@@ -26,5 +26,6 @@ migration carries old code's writes from the old reference to the new one, so no
     keys                                 compares the keys between the stages with the final ones
     moves                                a model of its own for values that are copied in both directions
     patterns                             another for moves to other tables, and recipes for several statements or files
+    control                              releases that are safe as written, which no result of `split` may spoil
     history                              the same test for a project's own migrations
 """
