@@ -173,11 +173,13 @@ std::vector<FunctionText> functions_in(std::string_view source,
     end = std::min(source.find('\n', begin), source.size() - 1) + 1;
     const std::string_view line = source.substr(begin, end - begin);
     const std::size_t indent = line.find_first_not_of(" \t\r\n");  // npos for an empty line
-    if (open_indent && indent > *open_indent) {
+    const std::string_view code = migration::trimmed(line.substr(0, line.find('\n')));
+    // Ruby aligns these clauses of a method with its `def`.
+    const bool is_clause = code == "ensure" || code == "rescue" || code.starts_with("rescue ");
+    if (open_indent && (indent > *open_indent || (indent == *open_indent && is_clause))) {
       functions.back().end = end;
       continue;
     }
-    const std::string_view code = migration::trimmed(line.substr(0, line.find('\n')));
     const std::string_view name = defined_function(code);
     const bool opens = !name.empty() && is_wanted(name) && !has_whole_word(code, "up", "_");
     open_indent = opens ? std::optional(indent) : std::nullopt;
