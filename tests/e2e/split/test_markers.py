@@ -93,3 +93,10 @@ class OwnTriggers(StepsTest):
         project.sql("INSERT INTO users (id, name, fax) VALUES (3, 'Bo', 'c')")
         self.ends(0, project.run(*LATE))
         self.assertEqual(project.sql("SELECT handle FROM users WHERE id = 3"), [("bo",)])
+
+    def test_an_answer_does_not_part_a_change_from_its_lock(self):
+        project = self.started()
+        recount = "LOCK TABLE users IN SHARE MODE;\nUPDATE users SET visits = (SELECT count(*) FROM users);\n"
+        (project.root / SOURCE).write_text(recount + TRIGGER.replace("NEW.handle", "NEW.fax"))
+        self.ends(65, project.run("split", SOURCE, "--stage", "2=post_deploy"), "in a different migration than")
+        self.assertFalse((project.root / STEPS).exists())

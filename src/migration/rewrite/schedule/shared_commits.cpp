@@ -103,6 +103,19 @@ void group_fill(SplitDraft& draft, const FillBeforeTrigger& found) {
   commit_together(draft.pieces, members);
 }
 
+// A change that --stage has parted from its trigger still needs the author's LOCK on the tables that it uses.
+void group_deferred_change(SplitDraft& draft, Piece& change) {
+  const auto locks_its_table = [&](const Action& action) {
+    const auto is_locked = [&](const ObjectName& name) { return same_object(name, action.object); };
+    return action.is<op::Lock>() && std::ranges::any_of(draft.effects[change.statement].names, is_locked);
+  };
+  for (Piece& lock : draft.pieces) {
+    const bool is_earlier = lock.principal() && lock.statement < change.statement;
+    if (is_earlier && std::ranges::any_of(lock.analysis.actions, locks_its_table))
+      commit_together(draft.pieces, {&lock, &change});
+  }
+}
+
 // ---- A routine and the overload that it replaces
 
 // The action of the piece that drops an overload whose calls `created` makes ambiguous; nullptr if there is none.
@@ -196,7 +209,10 @@ Result<void> group_dependent_statements(SplitDraft& draft) {
     if (const auto found = triggers_after(draft, i)) group_fill(draft, *found);
   }
   for (Piece& piece : draft.pieces) {
-    if (piece.principal() && piece.subject().is<op::CreateRoutine>()) SYZYGY_TRY(group_overloads(draft, piece));
+    if (!piece.principal()) continue;
+    if (piece.subject().is<op::Write>() && is_deferred_by_answer(draft, piece.statement))
+      group_deferred_change(draft, piece);
+    if (piece.subject().is<op::CreateRoutine>()) SYZYGY_TRY(group_overloads(draft, piece));
   }
   return {};
 }
