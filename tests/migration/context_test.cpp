@@ -253,8 +253,9 @@ TEST(Overloads, CoexistOnlyIfNoCallFitsBoth) {
     EXPECT_THAT(parts_of(replacing_page(parameters)),
                 ElementsAre(StartsWith("pre_deploy: CREATE FUNCTION"), StartsWith("post_deploy: DROP FUNCTION")));
   }
-  for (const char* parameters :
-       {"day date, size bigint", "day date, size text DEFAULT ''", "day date, VARIADIC sizes int[]"}) {
+  // An untyped argument would fit both, so split asks in which stage to replace the function.
+  EXPECT_THAT(parts_of(replacing_page("day date, size bigint")), ElementsAre("SPLIT_STAGE_NEEDED"));
+  for (const char* parameters : {"day date, size text DEFAULT ''", "day date, VARIADIC sizes int[]"}) {
     EXPECT_THAT(parts_of(replacing_page(parameters)), ElementsAre("SPLIT_ORDER")) << parameters;
   }
 }

@@ -24,6 +24,7 @@ class Answer(NamedTuple):
 
 
 UPSERTS = Answer("does not have this unique key yet", "--stage pre_deploy")
+KEY_ACTION = Answer("does not have this foreign key and its action yet", "--stage pre_deploy")
 RECONNECT = Answer("prepared statements", "ignore prepared-result-type", "the driver prepares them again")
 
 
@@ -150,7 +151,7 @@ class Prisma(ChangeTest):
 
     def test_relation(self) -> None:
         team = "team teams? @relation(fields: [team_id], references: [id])"
-        self.ship(("role?", f"role?\n{team}"), ("model teams {", "model teams {\nusers users[]"), steps=True)
+        self.ship(("role?", f"role?\n{team}"), ("model teams {", "model teams {\nusers users[]"), answers=[KEY_ACTION], steps=True)
 
     def test_dropped_column(self) -> None:
         self.ship(("fax     String?", ""), steps=False)

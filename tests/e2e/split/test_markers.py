@@ -95,8 +95,8 @@ class OwnTriggers(StepsTest):
         self.assertEqual(project.sql("SELECT handle FROM users WHERE id = 3"), [("bo",)])
 
     def test_an_answer_does_not_part_a_change_from_its_lock(self):
-        project = self.started()
-        recount = "LOCK TABLE users IN SHARE MODE;\nUPDATE users SET visits = (SELECT count(*) FROM users);\n"
-        (project.root / SOURCE).write_text(recount + TRIGGER.replace("NEW.handle", "NEW.fax"))
+        project = self.started(base=USERS + "CREATE TABLE orders (id int PRIMARY KEY, user_id int);")
+        recount = "LOCK TABLE orders IN SHARE MODE;\nUPDATE users SET visits = (SELECT count(*) FROM orders WHERE user_id = users.id);\n"
+        (project.root / SOURCE).write_text(recount + "ALTER TABLE orders ADD COLUMN note text;\n")
         self.ends(65, project.run("split", SOURCE, "--stage", "2=post_deploy"), "in a different migration than")
         self.assertFalse((project.root / STEPS).exists())

@@ -765,7 +765,7 @@ INSERT INTO wide SELECT n, 'u' || n FROM generate_series(1, 12000) AS n;
         site = self.site(m0001_base=BASE, m0002_change="ALTER TABLE users ADD COLUMN code text NOT NULL UNIQUE;")
         done = self.split(site, "--default", "code='x'")
         self.assertEqual(done.code, 65, done.err)
-        self.assertIn("fails on the second row", done.err)
+        self.assertIn("its unique key rejects the second one", done.err)
 
     def test_comments_and_formatting_stay_byte_for_byte(self) -> None:
         drop = "/* nobody reads it */ ALTER  TABLE users\n    DROP COLUMN note; -- really\n"

@@ -77,8 +77,9 @@ class Spellings(StepsTest):
         base += "b int DEFAULT nextval('s'), c timestamp DEFAULT '1970-01-01', d timestamp DEFAULT 'now()');\n"
         project = self.started(base=base + apart("c", "TYPE timestamptz"))
         recreated = "DROP FUNCTION one() CASCADE;\n" + function + apart("a", "SET DEFAULT one()") + apart("votes", REQUIRE)
-        (project.root / SOURCE).write_text("-- syzygy:stage post_deploy\n" + recreated)
-        self.ends(65, project.run("split", SOURCE), "both use function one")
+        steps = self.steps(project, "-- syzygy:stage post_deploy\n" + recreated)
+        self.assertIn("SET DEFAULT one()", steps)
+        self.assertNotRegex(steps, "pre.deploy")
         for before, column, value in (
             ("ALTER SEQUENCE s RENAME TO former;\nCREATE SEQUENCE s;\n", "b", "nextval('s')"),
             ("", "c", "'1970-01-01'"),
