@@ -103,7 +103,7 @@ void group_fill(SplitDraft& draft, const FillBeforeTrigger& found) {
   commit_together(draft.pieces, members);
 }
 
-// A change that --stage has parted from its trigger still needs the author's LOCK on the tables that it uses.
+// A change that --stage defers still needs the author's LOCK on the tables that it uses.
 void group_deferred_change(SplitDraft& draft, Piece& change) {
   const auto locks_its_table = [&](const Action& action) {
     const auto is_locked = [&](const ObjectName& name) { return same_object(name, action.object); };

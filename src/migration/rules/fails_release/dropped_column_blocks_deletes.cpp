@@ -49,8 +49,10 @@ const Rule kDroppedColumnBlocksDeletes{
 -- syzygy:stage pre_deploy
 ALTER TABLE orders DROP CONSTRAINT orders_owner_id_fkey;)sql",
     .fires = {{.sql = "ALTER TABLE orders DROP COLUMN owner_id",
-               .before = "ALTER TABLE orders ADD owner_id bigint REFERENCES customers; UPDATE orders SET owner_id = 1",
-               .seen = "WITH w AS (DELETE FROM customers WHERE id = 1 RETURNING id) SELECT 1 / count(*) FROM w"}},
+               .before = "ALTER TABLE orders ADD owner_id bigint REFERENCES customers; UPDATE orders SET owner_id = 1; "
+                         "UPDATE customers SET name = 'owner' WHERE id = 1",
+               .seen =
+                   "WITH w AS (DELETE FROM customers WHERE name = 'owner' RETURNING id) SELECT 1 / count(*) FROM w"}},
     .silent = {{.sql = "ALTER TABLE orders DROP COLUMN owner_id",
                 .before = "ALTER TABLE orders ADD owner_id bigint REFERENCES customers ON DELETE SET NULL"}},
     .check = check_dropped_column_blocks_deletes,

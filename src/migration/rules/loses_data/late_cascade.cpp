@@ -31,7 +31,8 @@ void check_late_cascade(const Action& action, const Subject& subject, Report& re
 }
 
 constexpr std::string_view kOwnedOrders =
-    "ALTER TABLE orders ADD owner_id bigint REFERENCES customers ON DELETE CASCADE; UPDATE orders SET owner_id = 1";
+    "ALTER TABLE orders ADD owner_id bigint REFERENCES customers ON DELETE CASCADE; UPDATE orders SET owner_id = 1; "
+    "UPDATE customers SET name = 'owner' WHERE id = 1";
 
 }  // namespace
 
@@ -62,8 +63,8 @@ const Rule kLateCascade{
 -- syzygy:stage pre_deploy
 ALTER TABLE orders DROP CONSTRAINT orders_owner_id_fkey;)sql",
     .fires = {{.sql = "ALTER TABLE orders DROP COLUMN owner_id", .before = kOwnedOrders, .seen = R"sql(DO $$ BEGIN
-  DELETE FROM customers WHERE id = 1;
-  ASSERT EXISTS (SELECT FROM orders);
+  DELETE FROM customers WHERE name = 'owner';
+  ASSERT FOUND AND EXISTS (SELECT FROM orders);
 END $$)sql"}},
     .silent = {{.sql = "ALTER TABLE orders DROP COLUMN owner_id",
                 .before = "ALTER TABLE orders ADD owner_id bigint REFERENCES customers ON DELETE SET NULL"},
