@@ -28,9 +28,10 @@ def quiet(scene: Scene) -> None:
 
 
 def _start_slow_vacuum(scene: Scene, options: str = "") -> None:
-    """The worker would take minutes."""
+    """The worker would take minutes. So would an ANALYZE that the table's first rows have made due, and the vacuum would wait for that."""
     scene.execute(
-        f"ALTER TABLE orders SET (fillfactor = 10, autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1{options}); "
+        "ALTER TABLE orders SET (autovacuum_analyze_threshold = 1000000, "
+        f"fillfactor = 10, autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1{options}); "
         "INSERT INTO orders SELECT n, 1, n FROM generate_series(101, 20000) n"
     )
 

@@ -68,7 +68,7 @@ class ImportsTest(unittest.TestCase):
         files = [
             (module.__file__, id(module))
             for name, module in sys.modules.items()
-            if name.startswith(PACKAGE) and hasattr(module, "__file__")
+            if name.startswith(PACKAGE) and getattr(module, "__file__", None)  # a leftover __pycache__ makes a package without one
         ]
         self.assertEqual(len(set(files)), len(dict(files)), "a file was loaded twice")
 
