@@ -90,7 +90,7 @@ class RowsTest(SchemaCase):
         self.syzygy("split", "migrations/0002_m.sql", "--default", "plan='free'")
         self.syzygy("check", "--rows")
         self.migrations(TABLES, f"ALTER TABLE users ADD plan text NOT NULL;\nCREATE UNIQUE INDEX one ON users (plan);\n{NOT_NULL}")
-        self.syzygy("split", "migrations/0002_m.sql", "--default", "plan='free'", "--stage", "post_deploy")
+        self.syzygy("split", "migrations/0002_m.sql", "--default", "plan=current_user", "--stage", "post_deploy")
         self.assertEqual(self.results(), [3, 1])
         self.syzygy("check", "--rows", code=65, said=[":2:1: error: unique key", ":3:1: error: NOT NULL"])
 

@@ -38,6 +38,17 @@ class PostponedKeysTest(SplitFilesTest):
                 self.project.write(m0002_change="-- syzygy:ignore late-cascade because teams stay\n" + change)
                 self.assertEqual(self.try_split().code, 0)
 
+    def test_an_early_key_of_a_new_column_does_not_outlast_its_failed_validation(self):
+        self.project.write(m0001_base=TEAMS.format(""))
+        self.migrate()
+        self.project.write(m0002_change="ALTER TABLE tickets ADD owner int NOT NULL DEFAULT 3 REFERENCES teams ON DELETE CASCADE;\n")
+        self.assertEqual(self.try_split(*EARLY).code, 0)
+        self.migrate("--pre-deploy", code=80)
+        self.execute("INSERT INTO tickets (id) VALUES (3); INSERT INTO teams VALUES (3, 'c')")
+        self.migrate("--pre-deploy")
+        self.execute("DELETE FROM teams WHERE id = 3")
+        self.assertEqual(self.values("id", "tickets"), [])
+
     def test_migrate_warns_of_a_merged_cascade_and_still_refuses_a_rename_beside_it(self):
         self.project.write(m0001_base=CASCADING)
         self.migrate()

@@ -39,11 +39,15 @@ Result<void> append_constraints(const Context& context, Pieces& pieces, Stage st
     const std::string drop =
         "ALTER TABLE " + context.table_of(action) + " DROP CONSTRAINT IF EXISTS " + sql_name(apart.name);
     const Undo undo = constraint_removal(action.object, apart.name, apart.kind);
-    if (stage == Stage::kPostDeploy && is_foreign_key_wanted_early(context, parts_of(action)[i])) {
+    const bool is_wanted_early =
+        stage == Stage::kPostDeploy && is_foreign_key_wanted_early(context, parts_of(action)[i]);
+    if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
+      const std::size_t first = pieces.size();
+      append_verified(context, pieces, is_wanted_early ? Stage::kPreDeploy : stage, action, apart);
+      for (std::size_t added = first; is_wanted_early && added < pieces.size(); ++added) pieces[added].step += step;
+    } else if (is_wanted_early) {
       pieces.push_back(auxiliary_piece(Stage::kPreDeploy, step, apart.sql, undo, drop));
       pieces.push_back(validate_piece(context, Stage::kPreDeploy, step + 1, action, apart.name));
-    } else if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
-      append_verified(context, pieces, stage, action, apart);
     } else if (apart.kind != ConstraintKind::kUnique) {
       // Before the deployment the column is NULL in every row, so validation cannot fail.
       pieces.push_back(auxiliary_piece(stage, 0, apart.sql, undo, drop));
