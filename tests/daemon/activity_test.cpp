@@ -143,7 +143,7 @@ TEST(Activity, TenantsOfASilentRunNeedAnOperator) {
   const auto record = api::with_report({}, {.tenants = activity::Tenants{.total = 3, .behind = 2}}, kStart);
   const auto cause_after = [&](Duration silence) {
     const auto entry = api::activity_at(record, kStart + silence).tenants;
-    return entry ? api::tenants_cause(*entry) : api::Cause{};
+    return entry ? api::tenants_cause("orders", *entry) : api::Cause{};
   };
   EXPECT_EQ(cause_after(89s).attention, api::Attention::kWorks);
   EXPECT_EQ(cause_after(90s).attention, api::Attention::kNeedsSomebody);

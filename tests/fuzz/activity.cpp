@@ -21,7 +21,7 @@ void check_activity_part(std::string_view input, api::ActivityPart part) {
     require(!api::hold_cause(entry).text.contains('\n'), "a hold's cause is one line");
   }
   if (current.tenants) {
-    require(!api::tenants_cause(*current.tenants).text.contains('\n'), "the tenants' cause is one line");
+    require(!api::tenants_cause("orders", *current.tenants).text.contains('\n'), "the tenants' cause is one line");
   }
 }
 

@@ -208,7 +208,7 @@ Cause hold_cause(const Reported<activity::Hold>& entry) {
   return out;
 }
 
-Cause tenants_cause(const Reported<activity::Tenants>& entry) {
+Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>& entry) {
   const activity::Tenants& tenants = entry.value;
   Cause out;
   out.since = entry.since;
@@ -229,6 +229,8 @@ Cause tenants_cause(const Reported<activity::Tenants>& entry) {
   if (tenants.ended) {
     if (tenants.failed < tenants.behind) out.text += " The run has stopped.";
     out.text += " " + rerun_advice(tenants);
+    out.next.push_back(
+        suggest({"status", "--verbose", "--target", target}, "After the rerun, confirm that no tenant is behind"));
   }
   if (tenants.wait) add_tenant_wait(*tenants.wait, out);
   out.text = escape_controls(out.text);

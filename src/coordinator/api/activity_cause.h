@@ -13,7 +13,7 @@ namespace syzygy::api {
 // Only `attention`, `text`, `next` and `since` are set. REQUIRES: the entry is from activity_at(record, now).
 Cause backfill_cause(const std::string& target, const Reported<activity::Backfill>& entry, Instant now);
 Cause hold_cause(const Reported<activity::Hold>& entry);
-Cause tenants_cause(const Reported<activity::Tenants>& entry);
+Cause tenants_cause(const std::string& target, const Reported<activity::Tenants>& entry);
 
 // What to append to the cause of a listed backfill: a space and its state in the other tenants, or nothing.
 std::string other_tenants_text(const ActivityRecord& record, const activity::Backfill& listed);

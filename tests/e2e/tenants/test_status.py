@@ -115,7 +115,7 @@ class Runs(FleetTest):
         return fleet
 
     def follow_status(self, fleet, command, *said):
-        self.ends(0, fleet.run("v2", "status"), *said)
+        self.ends(0, fleet.run("v2", "status"), *said, "syzygy status --verbose")
         self.ends(0, fleet.run("v2", *command))
         self.ends(0, fleet.run("v2", "status", "--verbose"), "0 of 3 tenants are behind")
 

@@ -186,7 +186,7 @@ v1::ListActivityResponse to_activity_response(const api::ActivityPage& page) {
     if (const auto& entry = record.tenants) {
       v1::Tenants* out = target->mutable_tenants();
       write_tenants(entry->value, out);
-      write_activity_status(*entry, api::tenants_cause(*entry), out->mutable_status());
+      write_activity_status(*entry, api::tenants_cause(name, *entry), out->mutable_status());
     }
     for (const auto& entry : record.holds) {
       v1::UsageHold* out = target->add_holds();
