@@ -57,6 +57,19 @@ class Recovery(UndoTest):
         self.restore("0002")
         self.assertEqual(self.rows("kinds") + self.rows("grants"), [(1, "a"), (4, "b"), (1, 1), (3, 4)])
 
+    def test_a_child_is_no_duplicate_of_another_parents_child(self):
+        self.release(PERMISSIONS + "INSERT INTO rights (kind, name) VALUES (1, 'edit');", "DELETE FROM kinds;")
+        self.sql("INSERT INTO kinds (name) VALUES ('a'), ('b'); INSERT INTO rights (kind, name) VALUES (3, 'edit'), (4, 'edit')")
+        self.take_advice(self.restore("0002", code=REFUSED), "DELETE FROM")
+        self.restore("0002")
+        self.assertEqual(self.sql("SELECT kind FROM rights WHERE name = 'edit' ORDER BY 1"), [(1,), (4,)])
+
+    def test_a_row_with_a_value_in_a_newer_column_is_not_offered_for_removal(self):
+        self.release(SEATS, "DELETE FROM seats; INSERT INTO seats (person) VALUES ('secret a'), ('secret b');")
+        self.sql("ALTER TABLE seats ADD note text; UPDATE seats SET note = 'later' WHERE id = 5")
+        self.take_advice(self.restore("0002"), "DELETE FROM")
+        self.assertEqual(self.sql("SELECT id, note FROM seats ORDER BY id"), [(3, None), (5, "later")])
+
     def test_a_reference_to_a_row_that_was_deleted_since(self):
         self.release(
             USERS

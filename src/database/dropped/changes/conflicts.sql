@@ -56,22 +56,32 @@ begin
   delete from {work}_conflicts conflict using {work}_nets net join {work}_forms forms using (form) join {work}_missing missing using (id)
   where forms.form = conflict.form and net.after - others = holder and may_conflict and (net.id = conflict.id or not is_real);
 
-  -- A row for each form with a key that may be shown, and one for each of its foreign keys, whose columns `is_spare` then ignores.
-  -- Its subqueries take quadratic time unless their digests fit into a hash table.
+  -- A row for each form with a key that may be shown, and one for each of its foreign keys. For those, `is_spare` compares a row only with
+  -- the children of the missing row that its parent stands in for. A value in a column that the log lacks is in no copy.
+  -- The subqueries take quadratic time unless their digests fit into a hash table.
   perform set_config('work_mem', '64MB', true);
   create unlogged table {work}_spares as
   select form, relation, target_rows, key.name as key, k.oid as foreign_key, is_unreferenced, format(
-      'sha256(textsend(array[%1$s]::text[]::text)) in (select sha256(textsend(array[%2$s]::text[]::text)) from (
-         select before as cells from {work}_missing join {work}_nets using (job, id) where job = %3$s) missing)
+      '(sha256(textsend(array[%1$s]::text[]::text)) in (select sha256(textsend(array[%2$s]::text[]::text)) from (%3$s) missing (cells))
        or sha256(textsend(array[%4$s]::text)) in (select sha256(textsend(array[%5$s]::text))
-         from {work}_insertions where form = %6$s and cells ?& %7$L and %8$L)',
-      live_content, kept_content, form * 2 + 1, live_row, kept_row, form, others, relation not in (select relation from {work}_derived)) as is_spare
+         from {work}_insertions where form = %6$s and cells ?& %7$L and %8$L)) %9$s',
+      live_content, kept_content, missing_rows, live_row, kept_row, form, others, relation not in (select relation from {work}_derived), (
+        select string_agg(format(' and num_nulls(live.%I) = 1', newer.attname), '') from pg_attribute newer
+        where attrelid = relation and attnum > 0 and not attisdropped and attgenerated = ''
+          and attnum::text not in (select number from {work}_columns col where col.form = forms.form))) as is_spare
   from {work}_forms forms join {work}_columns key using (form)
-    cross join lateral (select null::oid, '{}'::int2[] union all select oid, conkey from pg_constraint where conrelid = relation and contype = 'f') k (oid, conkey)
+    cross join format('select before from {work}_missing join {work}_nets using (job, id) where job = %s', form * 2 + 1) deleted_rows
+    cross join lateral (
+      select null::oid, '{}'::int2[], deleted_rows
+      union all select oid, conkey, format('select child.before || jsonb_strip_nulls(jsonb_build_object(%1$L, holder -> %2$L))
+          from {work}_conflicts join {work}_nets parent using (id, form) join {work}_forms using (form)
+            join (%3$s) child on child.before -> %1$L = parent.before -> %2$L
+          where relation = %4$L', conkey[1], confkey[1], deleted_rows, confrelid)
+      from pg_constraint where conrelid = relation and contype = 'f') k (oid, conkey, missing_rows)
     cross join lateral (
       select string_agg(live_text, ', ') filter (where is_content), string_agg(format('cells ->> %L', number), ', ') filter (where is_content),
         string_agg(live_text, ', '), string_agg(format('cells ->> %L', number), ', ')
-      from {work}_columns col, lateral (select not identifies and number::int2 <> all (conkey)) role (is_content) where col.form = forms.form
+      from {work}_columns col, lateral (select not identifies or number::int2 = any (conkey)) role (is_content) where col.form = forms.form
     ) spelled (live_content, kept_content, live_row, kept_row)
     cross join lateral (
       select string_agg(format(' AND NOT EXISTS (SELECT FROM %s child WHERE %s)', conrelid::regclass, (
