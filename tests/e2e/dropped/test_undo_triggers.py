@@ -4,7 +4,7 @@ import signal
 
 import psycopg
 
-from .case import REFUSED
+from .case import POST, REFUSED
 from .undo import UndoTest
 
 ALLOW = "--allow-triggers"
@@ -28,6 +28,10 @@ INSERT INTO teams SELECT i, 'real', 'real' FROM generate_series(1, 4) i; INSERT 
 CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.updated_at = clock_timestamp(); RETURN NEW; END $$;
 CREATE TRIGGER touch BEFORE UPDATE ON teams FOR EACH ROW EXECUTE FUNCTION touch();
 CREATE TRIGGER touch BEFORE UPDATE ON seats FOR EACH ROW EXECUTE FUNCTION touch();"""
+TASKS = """CREATE TABLE tasks (id int PRIMARY KEY, state text, closed date, completed date);
+INSERT INTO tasks SELECT i, 'old', date '2020-01-01' + i FROM generate_series(1, 3) i;
+CREATE FUNCTION complete() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN IF NEW.state = 'done' THEN NEW.completed := now(); END IF; RETURN NEW; END $$;
+CREATE TRIGGER complete BEFORE UPDATE ON tasks FOR EACH ROW EXECUTE FUNCTION complete();"""
 CASCADE = "REFERENCES %s ON DELETE CASCADE"
 
 
@@ -80,6 +84,13 @@ class Triggers(UndoTest):
         self.assertNotIn("--partial", self.restore("0002", code=REFUSED, said=["touch on public.seats; touch on public.teams"]).err)
         self.assertEqual(self.outcomes(ALLOW), {"teams altered": 4, "seats already_back": 1})
         self.assertEqual(self.sql("SELECT min(id), count(name), min(motto) FROM teams"), [(1, 4, "later")])
+
+    def test_a_column_that_a_trigger_sets_only_sometimes_is_judged_like_any_other(self):
+        self.release(TASKS, "UPDATE tasks SET completed = closed WHERE id > 0;")
+        self.sql("UPDATE tasks SET completed = '2021-01-01' WHERE id = 1")
+        self.assertEqual(self.outcomes(ALLOW, "--dry-run"), {"tasks restored": 2, "tasks written_later": 1})
+        self.migrate(POST + "ALTER TABLE tasks DROP closed;")
+        self.assertEqual(self.outcomes(ALLOW, code=REFUSED), {"tasks source_dropped": 2, "tasks written_later": 1})
 
     def test_the_refusal_has_every_flag(self):
         self.release(STAMPED, "UPDATE teams SET name = NULL, motto = NULL WHERE id > 0;")

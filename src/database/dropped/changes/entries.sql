@@ -57,6 +57,7 @@ begin
 
   if is_live then {sources}; else
     create unlogged table {work}_derived (relation oid, number text, source int);
+    create unlogged table {work}_named (heir oid, attnum int2);
     create unlogged table {work}_lost (source int, object text, copy text, is_present boolean, addition text);
   end if;
 

@@ -2,6 +2,7 @@
 --
 -- A column that was widened, or dropped and brought back, has an heir. The entries and layouts are rewritten as if it had always been that one.
 -- _lost has the columns and tables that are gone, and _derived the written columns whose values may have come from one of them.
+-- _named has the columns that the migration's statements name.
 declare
   renewal record;
   has_reads boolean;
@@ -59,6 +60,8 @@ begin
     select count(*) > 0, bool_and(after ->> number::text is null) filter (where op = 'U') is true from {work}_entries entry
     where (is_itself and type = live_type) is not true and entry.relation = located.relation
       and (op = 'D' and before ? number::text or before -> number::text <> after -> number::text)) changed (was_changed, was_emptied);
+
+  create unlogged table {work}_named as select distinct heir, attnum from {work}_reads join {work}_heirs using (relation, number) where attnum is not null;
 
   -- A conversion keeps the information, unless the migration has changed the column, whose old values cannot return then.
   -- The rename of `split` gives the name of its helper column to an older one.

@@ -12,6 +12,7 @@ begin
   insert into {work}_outcomes select id, job, verdict, null, verdict in {returned} from {work}_nets where verdict is not null;
 
   -- The columns that a trigger sets in every update without regard to the new row, such as updated_at. Their values say nothing about the writer.
+  -- One that the migration names holds real data if the trigger has a condition, as for completed_at, or if it may be the last copy of a source.
   create unlogged table {work}_stamps as
   select distinct attrelid, attnum
   from (select distinct relation from {work}_forms where target is not null) logged
@@ -19,8 +20,11 @@ begin
     join pg_attribute on attrelid = relation and attnum > 0 and attname ~ '^\w+$'
     cross join lateral (select regexp_replace(prosrc, '--[^\n]*', '', 'g'), format('new\."?%s\M"?', attname)) source (code, field)
     cross join format('(?<=;|\mbegin|\mthen|\melse)\s*%s\s*:?=(?:(?!\mnew\M)[^;])*(?=;)', field) assignment
-  where code ~* assignment and regexp_replace(code, assignment, '', 'gi') !~* field
-    or proname = 'moddatetime' and encode(tgargs, 'escape') = attname || '\000';
+    cross join lateral (select tgqual is not null or tgattr::text <> '' or code ~* '\m(if|case)\M',
+      (relation, attnum::text) in (select relation, number from {work}_derived)) doubt (has_condition, is_derived)
+  where (code ~* assignment and regexp_replace(code, assignment, '', 'gi') !~* field
+      or proname = 'moddatetime' and encode(tgargs, 'escape') = attname || '\000')
+    and not ((relation, attnum) in (table {work}_named) and (has_condition or is_derived));
 
   -- Values are compared as text, because a type may have no equality, or one under which 1.5 equals 1.50. The text of a reg* type depends
   -- on the search path.
