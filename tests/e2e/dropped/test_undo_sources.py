@@ -59,6 +59,12 @@ class Sources(UndoTest):
         self.sql("ALTER TABLE prices DROP amount CASCADE")
         self.assert_refused("prices.amount", "has no copy", "--as changed_rows")
 
+    def test_a_source_that_a_star_has_passed_on(self):
+        staged = "CREATE TEMP TABLE staged AS SELECT * FROM prices;"
+        self.release(PINGS, staged + "UPDATE pings SET n = amount FROM staged WHERE staged.id = pings.id;")
+        self.migrate(POST + "ALTER TABLE prices DROP amount;")
+        self.assert_restored_after("syzygy dropped restore prices.amount")
+
     def test_a_constant_that_a_condition_has_chosen(self):
         self.release(PINGS, "UPDATE pings SET n = 0 WHERE body LIKE 'report%';")
         self.migrate(POST + "ALTER TABLE pings DROP body;")

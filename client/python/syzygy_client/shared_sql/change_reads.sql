@@ -23,8 +23,9 @@ array(with recursive words (word) as (
 
 --- statements with words
 -- Those of the request that can pass a value on. The targets of an UPDATE are named, but not read. They are recognised only
--- before the first parenthesis, where a comma and an equals sign cannot belong to an expression.
-select text !~* '^(update|delete|merge)' as feeds,
+-- before the first parenthesis, where a comma and an equals sign cannot belong to an expression. SELECT * passes on columns that only a later
+-- statement names.
+select text !~* '^(update|delete|merge)' as feeds, text ~* '[*][[:space:]]*(,|from|into)|[[:<:]]as[[:space:]]+table[[:>:]]' as has_star,
   (select {words in code} from (select text) given (code)) as named,
   (select {words in code} from (select regexp_replace(head, '([[:<:]]set|,)[[:space:]]*("[^"]+"|[[:alnum:]_]+)[[:space:]]*=', ' ', 'gi')
      || substr(text, length(head) + 1)) given (code)) as read
@@ -44,18 +45,19 @@ declare
   {requested log}
   reads jsonb;
 begin
-  with statements as materialized ({statements with words})
+  with statements as materialized ({statements with words}),
+  step (all_read) as materialized (select array(select distinct unnest(read) from statements))
   select coalesce(jsonb_agg(jsonb_build_object('feeds', feeds,
     'is_opaque', named && '{execute, to_json, to_jsonb, row_to_json, json_agg, jsonb_agg, hstore}'::name[],
     'columns', array(
       select jsonb_build_object('relation', c.oid, 'schema', nspname, 'table', relname, 'number', number, 'name', name, 'type', type,
-        'is_read', number = 0 or name = any (read))
+        'is_read', number = 0 or name = any (read || passed_on))
       from pg_class c join pg_namespace n on n.oid = relnamespace cross join lateral (
         select 0, null, null union all select attnum, attname, format_type(atttypid, atttypmod) from pg_attribute
-        where attrelid = c.oid and attnum > 0 and not attisdropped and attname = any (named)) part (number, name, type)
+        where attrelid = c.oid and attnum > 0 and not attisdropped and attname = any (named || passed_on)) part (number, name, type)
       where relname = any (named) and relkind in ('r', 'p') and relpersistence <> 't' and c.oid >= 16384 and nspname = any (schemas || named)
       order by c.oid, number))), '[]')
-  into reads from statements;
+  into reads from statements, step, lateral (select case when feeds and has_star then all_read end) star (passed_on);
   if log_table is not null then
     {lock log description}
     about := about || jsonb_build_object('reads', array(select distinct jsonb_array_elements(coalesce(about -> 'reads', '[]') || reads) order by 1));
