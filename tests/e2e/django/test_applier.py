@@ -105,6 +105,18 @@ class ApplierTest(unittest.TestCase):
         shop = self.shop({"0002_both": f"{SIZE}, {index}"})
         self.beside_a_report(shop, holds="DELETE FROM shop_crate")
 
+    def test_a_new_model_waits_for_the_table_that_it_refers_to(self) -> None:
+        """Django defers the foreign key until its schema editor exits."""
+        fields = '[("id", models.BigAutoField(primary_key=True)), ("order", models.ForeignKey("Order", models.CASCADE))]'
+        for is_fenced in (True, False):
+            with self.subTest(is_fenced=is_fenced):
+                shop = self.shop({"0002_line": f'migrations.CreateModel("Line", {fields})'})
+                if not is_fenced:
+                    self.execute(shop, f"DROP SCHEMA syzygy CASCADE; REVOKE CREATE ON DATABASE {shop.database} FROM CURRENT_USER")
+                self.beside_a_report(shop, holds="DELETE FROM shop_order")
+                self.assertEqual("unfenced" not in shop.said(), is_fenced)
+                self.assertEqual(shop.recorded(), ["0001_initial", "0002_line"])
+
     def test_through_a_pooler_with_server_side_binding(self) -> None:
         shop, pooler = self.shop({"0002_size!": SIZE}), Pooler(self.postgres)
         self.addCleanup(pooler.close)

@@ -6,6 +6,7 @@ from typing import Any, Iterator, Optional, Type
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
+from ..base.editor_rollback import with_rollback
 from ..base.key_defaults import with_keys_as_defaults
 from ..base.patching import replaced
 from ..database.casts import without_truncation
@@ -36,7 +37,7 @@ def protecting_rows(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
         @contextmanager
         def _protected(self, migration: Any) -> Iterator[None]:
             with ExitStack() as stack:
-                editor = with_keys_as_defaults(self.connection.SchemaEditorClass)
+                editor = with_rollback(with_keys_as_defaults(self.connection.SchemaEditorClass))
                 stack.enter_context(
                     replaced(self.connection, "SchemaEditorClass", without_truncation(editor) if Protecting.is_needed else editor)
                 )
