@@ -234,6 +234,18 @@ class Rounds:
         self.ended(shop, regions, 84)
         self.assertEqual(shop.recorded(), ["0001_initial"])
 
+    def test_an_applier_without_a_quorum_is_never_terminated(self):
+        shop = self.shop(HELD)
+        release = self.hold(shop)
+        healthy = shop.migrate("eu-west", quorum=0)
+        session = shop.held_session()
+        impatient = {"SYZYGY_ON_BLOCKED": "terminate", "SYZYGY_LOCK_PATIENCE": "200ms"}
+        said = self.alone(shop, "--vote", "--quorum-timeout", str(round(2 * SLOWNESS)), code=85, **impatient)
+        self.assertIn(f"waiting for the previous applier, in session {session}", said)
+        release()
+        self.ended(shop, [healthy])
+        self.assertEqual((shop.recorded(), shop.fills()), (list(HELD), 1))
+
     def test_the_default_of_a_package_is_kept_between_the_stages(self):
         installed = "SYZYGY_STAGES = True\nimport sys\nsys.path.insert(0, os.path.join(os.path.dirname(__file__), 'site-packages'))\n"
         shop = self.shop({"0001_initial": INITIAL}, installed)

@@ -20,6 +20,7 @@ from .sql_files import read_statements
 LOCK_ERRORS = (1020, 1205, 1213, 3572)  # changed since the snapshot, lock wait timeout, deadlock, NOWAIT
 LOST_ERRORS = (1053, 1927, 2002, 2003, 2006, 2013, 2055, 4031)
 DENIED_ERRORS = (1044, 1142)
+_ELECTION_LOCK = "concat('syzygy election ', {session})"
 
 
 def _number(error: BaseException) -> object:
@@ -105,6 +106,11 @@ class MySql(Database):
     def session(self) -> int:
         return int(self.execute("select connection_id()")[0][0])
 
+    def show_election(self, lasting: bool = False) -> None:
+        """A named lock cannot end with a transaction. This one lasts as long as the session, and blocks no other."""
+        if lasting:
+            self.execute(f"select get_lock({_ELECTION_LOCK.format(session='connection_id()')}, 0)")
+
     def why_no_step_lock(self) -> str:
         is_galera = any(value == "ON" for _, value in self.execute("show variables like 'wsrep_on'"))
         return "the nodes of a Galera cluster share no lock" if is_galera else ""
@@ -126,14 +132,15 @@ class MySql(Database):
         return int(self.execute(f"select nullif(is_used_lock({self._lock_sql}), connection_id())")[0][0] or 0)
 
     def blocker(self) -> Optional[Blocker]:
-        """Without a heartbeat, a silent session may be healthy. Any session may be that of a round."""
+        """Without a heartbeat, a silent session may be healthy."""
         holder = self._other_holder()
         if not holder:
             return None
         rows = self.execute("select user, host, command, time from information_schema.processlist where id = %s", [holder])
         session = f"session {holder}" + "".join(f" ({user}@{host})" for user, host, *_ in rows)
         is_working = any(command != "Sleep" or seconds < LEASE_SECONDS for *_, command, seconds in rows)
-        return Blocker(session, holder, is_working=is_working, is_elected=True)
+        is_elected = bool(self.execute(f"select is_used_lock({_ELECTION_LOCK.format(session=holder)})")[0][0])
+        return Blocker(session, holder, is_working=is_working, is_elected=is_elected)
 
     def terminate(self, pid: int) -> bool:
         with suppress(DatabaseError):  # it has ended, or is another user's and will be waited for
