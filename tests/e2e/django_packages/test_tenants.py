@@ -265,6 +265,16 @@ class WithoutDaemonTest(DeployedCase):
         self.manage("migrate", "--pre-deploy")
         self.assert_faxes()
 
+    def test_the_linter_finds_the_sql_that_migrate_would_refuse(self):
+        function = "CREATE FUNCTION one() RETURNS int LANGUAGE sql SET search_path = public AS 'SELECT 1'"
+        self.add_migration("path", f'migrations.RunSQL("{function}", "")', stage="pre_deploy")
+        self.assertRegex(self.manage("syzygylint", "--unapplied", code=1), r"(?s)error: .*\[leaves-tenant\].*FROM CURRENT")
+        self.assertNotIn("leaves-tenant", self.manage("syzygylint"))
+        path = self.root / "shop/migrations/0002_path.py"
+        path.write_text(path.read_text().replace("CREATE", r"-- syzygy:allow-shared\nCREATE"))
+        self.manage("syzygylint", "--unapplied")
+        self.manage("migrate")
+
     def test_the_other_commands_see_the_tenants(self):
         self.add_migration("index", 'migrations.RunSQL("CREATE INDEX by_fax ON shop_order (fax)")', atomic=False, stage="pre_deploy")
         self.assertIn("create-index", self.manage("syzygylint", "shop.0002", "--warnings-as-errors", code=1))

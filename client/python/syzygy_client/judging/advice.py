@@ -148,6 +148,7 @@ OWN: Dict[str, Rule] = {
     "stage": Rule("breaks old code", "warning", "The stage is inferred from the operations, and their SQL suggests the other one.", "stage = Stage.PRE_DEPLOY or Stage.POST_DEPLOY in the migration decides it."),
     "stage-ambiguous": Rule("cannot work", "error", "migrate --pre-deploy must know whether to run the migration before or after the deployment.", ""),
     "stage-order": Rule("cannot work", "error", "migrate --pre-deploy refuses such a release.", ""),
+    "leaves-tenant": Rule("cannot work", "error", "The SQL runs once in each tenant's schema, so migrate refuses the migration.", ""),
     "sql-unknown": Rule("cannot work", "note", "The operation's effect on the database cannot be checked.", "Review the operation manually."),
     "bad-ignore": Rule("cannot work", "error", "A suppression without a reason has no effect.", "# syzygy:ignore RULE because …"),
     "unused-ignore": Rule("cannot work", "note", "It could hide a future finding on this line.", "Remove the comment, or move it to the operation it is for."),

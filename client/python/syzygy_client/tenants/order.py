@@ -19,13 +19,13 @@ from ..base.patching import replaced
 from ..daemon.plan import DOWN, PRE_DEPLOY
 from ..daemon.round_rules import EXIT_PLAN
 from ..errors import RoundEnded
-from .boundary import MARKER, silent_crossing
+from .boundary import ACCEPTING, silent_crossing
 from .errors import Paused
 from .files import Goal
 from .isolation import may_change_session, renew_session
 from .lead import Lead
 from .notes import Note
-from .schemas import Tenant, app_needed_for_listing, is_shared_app, is_tenant_app, list_tenants, public
+from .schemas import Tenant, app_needed_for_listing, is_shared_app, is_tenant_app, list_tenants
 from .status import POST_DEPLOY_WORK, PRE_DEPLOY_WORK, REVERT_WORK
 from .sweep import Sweeper
 
@@ -68,18 +68,12 @@ class Passage:
     def _check_boundary(self) -> None:
         """A first deployment replays migrations that a later one may repair, and those of an installed package cannot be edited."""
         migration = self._migration
-        if self._lead.options["fake"] or not is_tenant_app(migration.app_label):
-            return
-        crossing = silent_crossing(migration, public().schema)
+        crossing = None if self._lead.options["fake"] else silent_crossing(migration)
         if crossing is None:
             return
         if is_third_party(migration.app_label) or not self._step.executor.loader.applied_migrations:
             return self._lead.warn_once(f"{migration}: {crossing.problem}. Unless a later migration corrects that, write one")
-        raise RoundEnded(
-            f"{migration} was not applied: {crossing.problem}\nhint: {crossing.fix}.\n"
-            f"hint: If that is intended, also for every future tenant, add this line to the SQL: {MARKER}",
-            EXIT_PLAN,
-        )
+        raise RoundEnded(f"{migration} was not applied: {crossing.problem}\nhint: {crossing.fix}.\nhint: {ACCEPTING}", EXIT_PLAN)
 
     def _note_keeping(self) -> None:
         executor = self._step.executor

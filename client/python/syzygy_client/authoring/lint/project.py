@@ -5,7 +5,7 @@ import os
 import re
 import tempfile
 from functools import cached_property
-from typing import Any, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
 from django.db import DEFAULT_DB_ALIAS, connections
@@ -75,6 +75,7 @@ class Project:
         self.inference = Inference(self.loader, self.connection, self.program) if enabled() else None
         self.staged = apps.is_installed("syzygy") or self.inference is not None
         self.levels: Dict[str, str] = {}
+        self.find_crossing: Callable[[Any], Optional[Tuple[int, str, str]]] = lambda migration: None  # see tenants.boundary
         self._sources: Dict[Key, Source] = {}
         for name in options.get("exclude_migration_tests") or []:
             self.levels.update({rule: "off" for rule in rules_of(name)})
@@ -112,6 +113,7 @@ class Project:
         for key in wanted:
             self._look_at_python(report, key, written[key])
         self._judge_order(report, wanted)
+        self._judge_tenants(report, wanted)
         losses = [(one, one.answer_in(self.source(one.key))) for one in self._losses(wanted)]
         for ignore in (answer for _, answer in losses if answer):
             ignore.used = True
@@ -436,6 +438,14 @@ class Project:
         for key, blocker in misordered(self.inference, self._without_squashes(wanted)):
             message = f"the migration is pre-deploy, but must run after {'.'.join(blocker)}, which is post-deploy"
             self._add(report, key, "stage-order", message).safe = order_advice(self.inference, key, blocker, wanted).text
+
+    def _judge_tenants(self, report: Report, wanted: Set[Key]) -> None:
+        """Only what ``migrate`` would refuse. An applied migration needs a later one instead of an edit."""
+        for key in self._without_squashes(wanted) if self._is_release else ():
+            crossing = self.find_crossing(self.loader.graph.nodes[key])
+            if crossing and not (is_third_party(key[0]) or self._is_first_deployment):
+                operation, message, advice = crossing
+                self._add(report, key, "leaves-tenant", message, operation).safe = advice
 
     def _losses(self, wanted: Set[Key]) -> List[Loss]:
         if self.inference is None:

@@ -13,6 +13,7 @@ from syzygy_client.authoring.lint.project import Project
 from syzygy_client.authoring.lint.report import OUTPUTS, Report, read_baseline, render, write_baseline
 from syzygy_client.authoring.lint.selection import choose
 from syzygy_client.base.program import Failed
+from syzygy_client.base.tenants_backend import has_tenants
 
 
 class Command(BaseCommand):
@@ -74,6 +75,10 @@ class Command(BaseCommand):
         if directory and os.path.isdir(directory) and os.listdir(directory):
             raise Failed(f"--write {directory}: the directory is not empty; choose another")
         project = Project(options)
+        if has_tenants(project.connection):
+            from syzygy_client.tenants.boundary import as_finding  # it needs django-tenants
+
+            project.find_crossing = as_finding
         return project.lint(choose(project.loader, options, self._warn), directory)
 
     def _warn(self, text: str) -> None:
