@@ -48,6 +48,7 @@ def copy_value(apps, row):
 _COPY_ROWS = """\
 from django.db import migrations
 from syzygy_client.operations import ForEachRow
+# This deletes every row without a source. If that model also has rows that are not copies, exclude them with where= in its ForEachRow.
 def delete_orphan(apps, copy):
     if not apps.get_model("{source}").objects.filter(SOURCE_KEY=copy.COPY_KEY).exists():
         copy.delete()
