@@ -62,6 +62,18 @@ TEST(Sources, CodeThatOnlyTheDownFunctionReachesIsNoEvidence) {
   }
 }
 
+TEST(Sources, CodeOfTheUpFunctionIsEvidenceAlthoughTheDownFunctionHasItsWords) {
+  for (const std::string body : {"  if (process.env.EU) {\n    run(db);\n  }\n",
+                                 "  await db.alterTable('a', (t) => {\n    set(t, process.env.EU);\n  });\n"}) {
+    const std::string code =
+        "exports.up = async (db) => {\n" + body + "};\nexports.down = async (db) => {\n" + body + "};";
+    EXPECT_EQ(outside_input_of(without_down_code(code)), "process.env") << code;
+  }
+  EXPECT_TRUE(
+      has_error_handler(without_down_code("function set(db, n) {\n  return run(db, n).catch(log);\n}\n"
+                                          "exports.up = (db) => set(db, 2);\nexports.down = (db) => set(db, 1);")));
+}
+
 TEST(Sources, TheClientsClockIsAnInputAndTheServersIsNot) {
   EXPECT_EQ(outside_input_of("name = \"events_#{Time.now.year}\""), "Time.now");
   EXPECT_EQ(outside_input_of("const year = new Date().getFullYear();"), "new Date()");

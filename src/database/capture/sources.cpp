@@ -136,13 +136,18 @@ std::string without_plain_strings(std::string_view line) {
   return code;
 }
 
+// Alembic's template for several databases has downgrade_NAME() for each.
+bool is_down_function(std::string_view name) {
+  return name == "down" || name == "downgrade" || name.starts_with("downgrade_");
+}
+
 // The function that the line defines in Python, Ruby or JavaScript, as in `def self.down`, `async down(` and
 // `exports.down =`. Empty if it defines none.
 std::string_view defined_function(std::string_view line) {
   if (line.contains(".down do") || line.contains(".down {")) return "down";  // a block of Rails' `reversible`
   constexpr auto kDefiners = std::to_array<std::string_view>({"def ", "function ", "async ", "const "});
   constexpr auto kPrefixes = std::to_array<std::string_view>({"export ", "public ", "module.", "exports.", "self."});
-  bool defines = line.contains("exports.") || line.ends_with('{');
+  bool defines = line.starts_with("exports.") || line.starts_with("module.exports.");
   for (std::size_t size = 0; size != line.size();) {
     size = line.size();
     for (const std::string_view word : kDefiners) defines = line.starts_with(word) || defines;
@@ -153,7 +158,9 @@ std::string_view defined_function(std::string_view line) {
   }
   std::size_t end = 0;
   while (is_in_word(line, end) || (end < line.size() && line[end] == '_')) ++end;
-  return defines ? line.substr(0, end) : "";
+  const std::string_view name = line.substr(0, end);
+  // A method needs no keyword, but `if (...) {` and `await change(db, {` look the same.
+  return defines || (is_down_function(name) && line.ends_with('{')) ? name : "";
 }
 
 // A function ends before the next line that is not indented further. A string or a signature that continues on such a
@@ -191,14 +198,10 @@ std::vector<FunctionText> functions_in(std::string_view source,
 // `module.exports = { up, down }` and Ruby's `:down` name the function without calling it.
 bool may_call(std::string_view source, std::string_view function) {
   return std::ranges::any_of(code_lines(source), [&](std::string_view line) {
-    return !line.contains("export") && defined_function(line) != function &&
+    const bool only_exports = is_down_function(function) && line.contains("export") && !line.contains('(');
+    return !only_exports && defined_function(line) != function &&
            has_whole_word(without_plain_strings(line), function, "_:");
   });
-}
-
-// Alembic's template for several databases has downgrade_NAME() for each.
-bool is_down_function(std::string_view name) {
-  return name == "down" || name == "downgrade" || name.starts_with("downgrade_");
 }
 
 }  // namespace
