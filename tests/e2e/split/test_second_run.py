@@ -29,6 +29,7 @@ SAFE = (
     f"DELETE FROM prices WHERE id IN (SELECT id FROM ({RANKED}) r WHERE r.n > 1)",
     f"WITH r AS ({RANKED}) DELETE FROM prices USING r WHERE prices.id = r.id AND n > 1",
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id = prices.id)",
+    "DELETE FROM prices WHERE id NOT IN (SELECT price_id FROM offers)",
     "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
     "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
 )
@@ -45,6 +46,8 @@ UNSAFE = (
     "DELETE FROM prices WHERE id IN (SELECT id FROM newest)",
     "DELETE FROM prices WHERE id = last_price()",
     "DELETE FROM prices WHERE id = (SELECT max(price_id) FROM offers)",
+    "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id > prices.id)",
+    "DELETE FROM prices WHERE id + 1 NOT IN (SELECT price_id FROM offers)",
     "DELETE FROM prices WHERE parent IS NULL",
     "UPDATE prices SET is_old = true WHERE id IN (SELECT min(id) FROM prices WHERE NOT is_old GROUP BY product)",
     "UPDATE prices a SET is_old = true FROM prices b WHERE b.id = a.parent AND (b.is_old OR b.id = 1)",

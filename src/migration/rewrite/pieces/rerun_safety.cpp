@@ -21,10 +21,10 @@ constexpr int kIndirectionDepthMax = 8;  // of views and routines within each ot
 
 // What one run changes. Names are without their schemas.
 struct FirstRun {
-  std::set<std::string> tables;                 // its own, and all of those below
-  std::map<std::string, std::string> cascades;  // see deletes_nothing_more()
-  std::set<std::string> written_by_triggers;    // other tables
-  std::set<std::string> derived_columns;        // of its own table, which triggers, keys or expressions set
+  std::set<std::string> tables;                        // its own, and all of those below
+  std::map<std::string, CascadingReference> cascades;  // see deletes_nothing_more()
+  std::set<std::string> written_by_triggers;           // other tables
+  std::set<std::string> derived_columns;               // of its own table, which triggers, keys or expressions set
 };
 
 void add_cascades(const ObjectName& parent, const Action& change, const Schema& schema, FirstRun& run) {
@@ -32,9 +32,11 @@ void add_cascades(const ObjectName& parent, const Action& change, const Schema& 
     if (key->on_delete.empty()) continue;
     if (same_object(child->name, change.object) && key->on_delete != "CASCADE")
       run.derived_columns.insert(key->columns.begin(), key->columns.end());
-    const bool is_direct = same_object(parent, change.object) && key->columns.size() == 1;
-    const auto [entry, is_first] = run.cascades.try_emplace(child->name.name, is_direct ? key->columns.front() : "");
-    if (!is_first) entry->second.clear();
+    const std::vector<std::string>& referenced = key->definition.target_columns;
+    const bool is_only_reference = same_object(parent, change.object) && key->columns.size() == 1 &&
+                                   referenced.size() == 1 && !run.cascades.contains(child->name.name);
+    run.cascades[child->name.name] =
+        is_only_reference ? CascadingReference{key->columns.front(), referenced.front()} : CascadingReference{};
     if (run.tables.insert(child->name.name).second) add_cascades(child->name, change, schema, run);
   }
 }

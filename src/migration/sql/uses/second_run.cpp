@@ -81,7 +81,7 @@ bool holds_for_each_part(const JsonValue& condition, const NodeTest& test) {
 // "Shrinking" describes a query that returns no new rows, and a condition that matches none, once rows are deleted.
 class DeleteJudge {
  public:
-  DeleteJudge(const JsonValue& deletion, const std::map<std::string, std::string>& cascades)
+  DeleteJudge(const JsonValue& deletion, const std::map<std::string, CascadingReference>& cascades)
       : deletion_(deletion), table_(view(child(deletion, "relation"), "relname")), cascades_(cascades) {}
 
   bool is_settled() && {
@@ -190,10 +190,25 @@ class DeleteJudge {
     const JsonValue& sources = list(query, "fromClause");
     if (sources.size() != 1 || !is_unaffected(child(query, "whereClause"))) return false;
     const auto reference = cascades_.find(postgres::text(child(sources.front(), "RangeVar"), "relname"));
-    if (reference == cascades_.end() || reference->second.empty() || query.contains("limitCount")) return false;
-    const auto is_reference = [&](const JsonValue& column) { return name_in(column).name == reference->second; };
+    if (reference == cascades_.end() || reference->second.column.empty()) return false;
+    const JsonValue& results = list(query, "targetList");
     const auto any_call = [](const JsonValue&) { return true; };
-    return has_node(query, "ColumnRef", is_reference) && !has_node(list(query, "targetList"), "FuncCall", any_call);
+    if (query.contains("limitCount") || has_node(results, "FuncCall", any_call)) return false;
+    const auto is_key = [&](const JsonValue& of_child, const JsonValue& of_parent) {
+      return column_in(of_child) == reference->second.column && column_in(of_parent) == reference->second.referenced;
+    };
+    if (view(link, "subLinkType") == "ANY_SUBLINK") {
+      return results.size() == 1 && !link.contains("operName") &&
+             is_key(child(child(results.front(), "ResTarget"), "val"), child(link, "testexpr"));
+    }
+    const auto is_other_test = [&](const JsonValue& part) {
+      const JsonValue& comparison = child(part, "A_Expr");
+      const JsonValue& left = child(comparison, "lexpr");
+      const JsonValue& right = child(comparison, "rexpr");
+      const bool is_equality = last_name(comparison, "name") == "=" && view(comparison, "kind") == "AEXPR_OP";
+      return !is_equality || (!is_key(left, right) && !is_key(right, left));
+    };
+    return !holds_for_each_part(child(query, "whereClause"), is_other_test);
   }
 
   // id NOT IN (SELECT min(id) ...), or id <> (SELECT min(id) ...). The chosen rows survive, and are chosen again.
@@ -244,7 +259,7 @@ class DeleteJudge {
 
   const JsonValue& deletion_;
   std::string table_;
-  const std::map<std::string, std::string>& cascades_;
+  const std::map<std::string, CascadingReference>& cascades_;
   std::map<std::string, bool> with_queries_;  // those that read deleted rows, and whether each is shrinking
   std::set<std::string> ranks_;               // the result columns that number rows
 };
@@ -280,7 +295,7 @@ bool reads_in_other_rows(const JsonValue& update, const std::set<std::string>& c
 }  // namespace
 }  // namespace second_run
 
-bool deletes_nothing_more(std::string_view statement, const std::map<std::string, std::string>& cascades) {
+bool deletes_nothing_more(std::string_view statement, const std::map<std::string, CascadingReference>& cascades) {
   const auto tree = parse_postgres(statement);
   if (!tree || !tree->root().contains("DeleteStmt")) return false;
   return second_run::DeleteJudge(postgres::child(tree->root(), "DeleteStmt"), cascades).is_settled();

@@ -10,12 +10,17 @@
 
 namespace syzygy::migration {
 
+struct CascadingReference {
+  std::string column;
+  std::string referenced;  // the column of the parent
+};
+
 // The statement's own table loses the rows that match. Each entry of `cascades` is a table that loses rows with it, and
-// the column by which it refers to the own table; that column is empty unless it is the only reference.
+// its reference to the own table; that reference is empty unless it is the only one.
 //
 // A condition is safe if fewer rows can only make it match less, as with EXISTS, IN, USING and row_number() > 1, or if
 // it keeps one row of each group, as with id NOT IN (SELECT min(id) ... GROUP BY ...).
-bool deletes_nothing_more(std::string_view statement, const std::map<std::string, std::string>& cascades);
+bool deletes_nothing_more(std::string_view statement, const std::map<std::string, CascadingReference>& cascades);
 
 // Whether an UPDATE reads one of these columns in another row of its table than the one that it changes.
 bool reads_in_other_rows(std::string_view statement, const std::set<std::string>& columns);
