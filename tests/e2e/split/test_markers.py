@@ -100,3 +100,21 @@ class OwnTriggers(StepsTest):
         (project.root / SOURCE).write_text(recount + "ALTER TABLE orders ADD COLUMN note text;\n")
         self.ends(65, project.run("split", SOURCE, "--stage", "2=post_deploy"), "in a different migration than")
         self.assertFalse((project.root / STEPS).exists())
+
+    def test_a_lock_also_protects_a_statement_that_does_not_name_its_table(self):
+        project = self.started(base=USERS + "CREATE TABLE orders (id int PRIMARY KEY); CREATE VIEW sold AS SELECT count(*) FROM orders;")
+        recount = "LOCK TABLE orders IN SHARE MODE;\nUPDATE users SET visits = (TABLE sold);\n"
+        (project.root / SOURCE).write_text(recount + "ALTER TABLE orders ADD COLUMN note text;\n")
+        self.ends(65, project.run("split", SOURCE, "--stage", "2=post_deploy"), "in a different migration than")
+
+    def test_a_trigger_never_fires_beside_the_one_that_replaces_it(self):
+        counter = TRIGGER.replace("NEW.handle := lower(NEW.name)", "NEW.visits := NEW.visits + 1")
+        for stage in ("pre_deploy", "post_deploy"):
+            with self.subTest(stage):
+                project = self.started(base=USERS + counter)
+                (project.root / SOURCE).write_text(counter.replace("mark", "mark_v2") + INDEX + "DROP TRIGGER mark ON users;\n")
+                self.ends(65, project.run("split"), "fires both", f"--stage {stage}")
+                self.ends(0, project.run("split", "--stage", stage))
+                for command in (EARLY, LATE):
+                    self.ends(0, project.run(*command))
+                    self.assertEqual(project.sql("UPDATE users SET visits = 0 WHERE id = 1 RETURNING visits"), [(1,)])

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/schedule/bridged_tables.h"
 #include "migration/rewrite/schedule/marked_stage.h"
 #include "migration/rules/common/messages.h"
@@ -30,6 +31,18 @@ void commit_together(std::vector<Piece>& pieces, const std::vector<Piece*>& memb
       if (&piece == member || (earlier != 0 && piece.commit_group == earlier)) piece.commit_group = group;
     }
   }
+}
+
+// Lets one transaction replace an object. False if the two pieces differ in their stages, and the author has chosen
+// none.
+bool replace_at_once(SplitDraft& draft, Piece& drop, Piece& creation) {
+  commit_together(draft.pieces, {&drop, &creation});
+  if (drop.neutral() || creation.neutral() || drop.stage == creation.stage) return true;
+  const std::optional<Stage> answer = draft.answer_for(drop.statement);
+  if (!answer) return false;
+  drop.stage = creation.stage = *answer;
+  draft.rewritten = draft.rewritten || draft.migration.up.stage != answer;  // only steps can record the answer
+  return true;
 }
 
 // ---- A fill and its trigger
@@ -103,17 +116,22 @@ void group_fill(SplitDraft& draft, const FillBeforeTrigger& found) {
   commit_together(draft.pieces, members);
 }
 
-// A change that --stage defers still needs the author's LOCK on the tables that it uses.
-void group_deferred_change(SplitDraft& draft, Piece& change) {
-  const auto locks_its_table = [&](const Action& action) {
-    const auto is_locked = [&](const ObjectName& name) { return same_object(name, action.object); };
-    return action.is<op::Lock>() && std::ranges::any_of(draft.effects[change.statement].names, is_locked);
-  };
-  for (Piece& lock : draft.pieces) {
-    const bool is_earlier = lock.principal() && lock.statement < change.statement;
-    if (is_earlier && std::ranges::any_of(lock.analysis.actions, locks_its_table))
-      commit_together(draft.pieces, {&lock, &change});
+// ---- A lock and what it protects
+
+// A recipe that has replaced a statement works beside the application's writes, and so needs no lock.
+bool may_rely_on_lock(const Piece& piece) {
+  const auto uses_rows = [](const Action& action) { return may_read_rows(action) || may_change_rows(action); };
+  return piece.principal() && piece.text.empty() && !piece.outside() && !piece.setting() &&
+         std::ranges::any_of(piece.analysis.actions, uses_rows);
+}
+
+// The statement need not name the locked table, which a view or routine may read, or whose triggers may write its rows.
+void group_with_lock(SplitDraft& draft, Piece& lock) {
+  std::vector<Piece*> members{&lock};
+  for (Piece& piece : draft.pieces) {
+    if (piece.statement > lock.statement && may_rely_on_lock(piece)) members.push_back(&piece);
   }
+  commit_together(draft.pieces, members);
 }
 
 // ---- A routine and the overload that it replaces
@@ -149,13 +167,55 @@ std::unexpected<Error> ask_about_overloads(const SplitDraft& draft, const Piece&
 Result<void> group_overloads(SplitDraft& draft, Piece& creation) {
   for (Piece& drop : draft.pieces) {
     const Action* dropped = &drop != &creation ? ambiguous_drop(draft, drop, creation.subject()) : nullptr;
-    if (dropped == nullptr) continue;
-    commit_together(draft.pieces, {&drop, &creation});
-    if (drop.neutral() || creation.neutral() || drop.stage == creation.stage) continue;
-    const std::optional<Stage> answer = draft.answer_for(drop.statement);
-    if (!answer) return ask_about_overloads(draft, drop, *dropped, creation.subject());
-    drop.stage = creation.stage = *answer;
-    draft.rewritten = draft.rewritten || draft.migration.up.stage != answer;  // only steps can record the answer
+    if (dropped != nullptr && !replace_at_once(draft, drop, creation))
+      return ask_about_overloads(draft, drop, *dropped, creation.subject());
+  }
+  return {};
+}
+
+// ---- A trigger and the one that it replaces
+
+bool fire_on_same_write(const op::CreateTrigger& one, const op::CreateTrigger& other) {
+  return (one.fires_on_insert && other.fires_on_insert) || (one.fires_on_update && other.fires_on_update) ||
+         (one.fires_on_delete && other.fires_on_delete);
+}
+
+// The trigger that the piece drops, and that would fire beside `created` until then; nullptr if there is none.
+const KnownTrigger* replaced_trigger(const SplitDraft& draft, const Piece& piece, const Action& created) {
+  for (const KnownTrigger* old : draft.directory.triggers().of(created.on)) {
+    const auto drops_it = [&](const Action& drop) {
+      if (drops(drop, ObjectKind::kTrigger)) return drop.object.name == old->name && same_object(drop.on, old->table);
+      return drops(drop, ObjectKind::kFunction) && drop.cascade && same_object(drop.object, old->definition.function);
+    };
+    const bool fires_too = old->name != created.object.name && old->fires_for_application() &&
+                           fire_on_same_write(old->definition, created.get<op::CreateTrigger>());
+    if (fires_too && std::ranges::any_of(piece.analysis.actions, drops_it)) return old;
+  }
+  return nullptr;
+}
+
+std::unexpected<Error> ask_about_replaced_trigger(const SplitDraft& draft, const Piece& drop, const KnownTrigger& old,
+                                                  const Action& created) {
+  return refusal_at(
+      Dialect::kPostgres, draft.migration.up.path, draft.up.statements[drop.statement],
+      {"SPLIT_STAGE_NEEDED",
+       "drops trigger " + old.name + " after creating " + describe(created.object) + ". While both exist, a write to " +
+           describe(old.table) + " fires both",
+       "Should the new trigger replace the old one before or after the deployment?",
+       {stage_fix("if old code works with only the new trigger, replace the trigger before the deployment",
+                  Stage::kPreDeploy),
+        stage_fix("if new code works with only the old trigger, replace the trigger once old code has stopped",
+                  Stage::kPostDeploy),
+        edit_fix("if both triggers may fire during the deployment, move the drop to a later migration")}});
+}
+
+Result<void> group_replaced_triggers(SplitDraft& draft, Piece& creation) {
+  for (Piece& drop : draft.pieces) {
+    // check_stages() refuses a drop that comes first, and late_triggers.h keeps a trigger that old code needs.
+    if (drop.statement <= creation.statement || draft.up.prepared.contains(drop.statement)) continue;
+    const KnownTrigger* old = replaced_trigger(draft, drop, creation.subject());
+    if (old != nullptr && !replace_at_once(draft, drop, creation))
+      return ask_about_replaced_trigger(draft, drop, *old, creation.subject());
   }
   return {};
 }
@@ -210,8 +270,8 @@ Result<void> group_dependent_statements(SplitDraft& draft) {
   }
   for (Piece& piece : draft.pieces) {
     if (!piece.principal()) continue;
-    if (piece.subject().is<op::Write>() && is_deferred_by_answer(draft, piece.statement))
-      group_deferred_change(draft, piece);
+    if (piece.subject().is<op::Lock>()) group_with_lock(draft, piece);
+    if (piece.subject().is<op::CreateTrigger>()) SYZYGY_TRY(group_replaced_triggers(draft, piece));
     if (piece.subject().is<op::CreateRoutine>()) SYZYGY_TRY(group_overloads(draft, piece));
   }
   return {};

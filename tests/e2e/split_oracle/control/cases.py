@@ -142,7 +142,7 @@ def swapped_trigger(choose: random.Random) -> Change:
     drops_first = choose.random() < 0.5
     statements = (new, drop, create) if drops_first else (new, create, drop)
     counted = "SELECT NOT EXISTS (SELECT id FROM orders WHERE id > 400 EXCEPT SELECT id FROM sales)"
-    return Change("swapped trigger", choose.choice([PRE, POST]), statements, (_INSERT,), (_INSERT,), base, counted, not drops_first)
+    return Change("swapped trigger", choose.choice([PRE, POST]), statements, (_INSERT,), (_INSERT,), base, counted, needs_marker=False)
 
 
 def replaced_overload(choose: random.Random) -> Change:
