@@ -118,3 +118,14 @@ class OwnTriggers(StepsTest):
                 for command in (EARLY, LATE):
                     self.ends(0, project.run(*command))
                     self.assertEqual(project.sql("UPDATE users SET visits = 0 WHERE id = 1 RETURNING visits"), [(1,)])
+
+    def test_that_also_holds_if_the_old_trigger_uses_a_dropped_column(self):
+        old = TRIGGER.replace("NEW.handle := lower(NEW.name)", "NEW.visits := NEW.visits + length(NEW.age)")
+        project = self.started(base=USERS + old)
+        new = old.replace("mark", "mark_v2").replace("NEW.age", "NEW.name")
+        (project.root / SOURCE).write_text(new + "DROP TRIGGER mark ON users;\nALTER TABLE users DROP age;\n")
+        self.ends(65, project.run("split"), "fires both", "--stage post_deploy")
+        self.ends(0, project.run("split", "--stage", "post_deploy"))
+        for command, visits in ((EARLY, 2), (LATE, 3)):
+            self.ends(0, project.run(*command))
+            self.assertEqual(project.sql("UPDATE users SET visits = 0 WHERE id = 1 RETURNING visits"), [(visits,)])

@@ -211,8 +211,8 @@ std::unexpected<Error> ask_about_replaced_trigger(const SplitDraft& draft, const
 
 Result<void> group_replaced_triggers(SplitDraft& draft, Piece& creation) {
   for (Piece& drop : draft.pieces) {
-    // check_stages() refuses a drop that comes first, and late_triggers.h keeps a trigger that old code needs.
-    if (drop.statement <= creation.statement || draft.up.prepared.contains(drop.statement)) continue;
+    // check_stages() refuses a drop that comes first.
+    if (drop.statement <= creation.statement) continue;
     const KnownTrigger* old = replaced_trigger(draft, drop, creation.subject());
     if (old != nullptr && !replace_at_once(draft, drop, creation))
       return ask_about_replaced_trigger(draft, drop, *old, creation.subject());
