@@ -28,6 +28,7 @@ class RestoreAdviser {
     note_what_remains(last_log);
     note_unfinished_step(last_log);
     name_newer_copies();
+    name_changed_sources();
     name_lost_sources();
     name_conflicts();
     offer_flags();
@@ -117,6 +118,18 @@ class RestoreAdviser {
     }
   }
 
+  void name_changed_sources() {
+    for (const dropped::ChangedSource& source : restored_.changed_sources) {
+      const dropped::Copy& log = copy_named(source.log);
+      if (log.state == dropped::Copy::State::kRestored && log.missing_rows == 0) continue;
+      notes_.push_back(fmt::format(
+          "The migration's values may have come from {}, where {} {} has since changed or deleted rows. After this "
+          "restore, those values may exist only in copies, which expire. To bring those rows back, run: {}",
+          escape_controls(source.tables), log.by_revert ? "the revert of" : "migration", escape_controls(log.migration),
+          again_with(log.name, {})));
+    }
+  }
+
   void name_lost_sources() {
     for (const dropped::LostSource& source : restored_.found.lost) {
       const std::string risk = "The migration's values may have come from " + escape_controls(source.object);
@@ -133,8 +146,10 @@ class RestoreAdviser {
                          ", which has been dropped. To let its old values return, run this SQL, and then rerun " +
                          "this command:\n  " + escape_controls(source.addition));
       } else {
-        notes_.push_back(risk + ", which has been dropped or replaced, and has no copy. Those values were not " +
-                         "overwritten; take the old ones that you want from the table of --as.");
+        const char* loss = source.is_unkept ? ", where it has also deleted or changed rows that were not kept."
+                                            : ", which has been dropped or replaced, and has no copy.";
+        notes_.push_back(risk + loss +
+                         " Those values were not overwritten; take the old ones that you want from the table of --as.");
       }
     }
   }

@@ -9,6 +9,7 @@ CREATE TABLE prices (id int PRIMARY KEY, amount int); INSERT INTO prices VALUES 
 MOVE = "UPDATE pings SET raw = convert_to(body, 'UTF8'), body = NULL WHERE id > 0;"
 COPY = "UPDATE pings SET raw = convert_to(body, 'UTF8') WHERE id > 0;"
 FROM_PRICES = "UPDATE pings SET n = amount * 100 FROM prices WHERE prices.id = pings.id;"
+OVERSIZED = "ALTER TABLE prices ADD scan text; UPDATE prices SET scan = repeat('x', 4000000) WHERE id = 1;"
 ORIGINAL = [(number, f"report {number}", None, number) for number in (1, 2, 3)]
 FORGET_READS = """UPDATE pg_description SET description = 'syzygy:copy 1 ' || (substr(description, 15)::jsonb - 'reads')::text
 WHERE starts_with(description, 'syzygy:copy 1 ')"""
@@ -51,6 +52,37 @@ class Sources(UndoTest):
         self.release(PINGS, FROM_PRICES)
         self.migrate(POST + "TRUNCATE prices;")
         self.assert_restored_after("syzygy dropped restore prices", "has emptied")
+
+    def test_newer_copies_of_a_source_are_named(self):
+        self.release(PINGS, FROM_PRICES)
+        self.migrate(POST + "UPDATE prices SET amount = 0 WHERE id = 1;")
+        self.migrate(POST + "DELETE FROM prices;")
+        said = [f"come from prices, where migration {newer} has since" for newer in ("0003", "0004")]
+        self.restore("0002", "--dry-run", said=said)
+        self.take_advice(self.restore("0002", said=said), "syzygy dropped restore changes_")
+        self.assertEqual(self.pings() + self.rows("prices"), [*ORIGINAL, (1, 5), (2, 6), (3, 7)])
+        self.assertNotIn("come from", self.restore("0002").out)
+
+    def test_an_unrelated_newer_copy_is_not_named(self):
+        self.release(PINGS, "UPDATE pings SET n = 0 WHERE id < 3;")
+        self.migrate(POST + "UPDATE pings SET note = '' WHERE id = 3; DELETE FROM pings WHERE id = 3; DELETE FROM prices;")
+        self.assertNotIn("0003", self.restore("0002").out)
+
+    def test_a_source_that_was_deleted_in_a_gap(self):
+        self.release(PINGS + OVERSIZED, FROM_PRICES + "DELETE FROM prices WHERE id = 1;")
+        self.assert_refused("come from prices, where it has also deleted", "--as changed_rows")
+        self.migrate(POST + "DROP TABLE prices;")
+        self.take_advice(self.assert_refused(), "syzygy dropped restore prices")
+        self.assert_refused("where it has also deleted")
+
+    def test_a_source_that_was_overwritten_in_a_gap(self):
+        self.release(PINGS + OVERSIZED, FROM_PRICES + "UPDATE prices SET amount = NULL, scan = NULL WHERE id = 1;")
+        self.assert_refused("come from prices.amount")
+
+    def test_a_gap_that_has_left_the_source_intact_is_no_obstacle(self):
+        self.release(PINGS + OVERSIZED, FROM_PRICES + "UPDATE prices SET scan = NULL WHERE id = 1;")
+        self.restore("0002", said=["were not all kept"])
+        self.assertEqual(self.pings(), ORIGINAL)
 
     def test_a_source_behind_a_function_and_a_view_that_has_no_copy(self):
         helpers = """CREATE VIEW v AS SELECT id, amount AS a FROM prices;

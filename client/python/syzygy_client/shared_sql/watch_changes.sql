@@ -97,6 +97,7 @@ declare
   touched record;
   unarmed jsonb := '[]';
   gaps jsonb := '[]';
+  unkept_deletes jsonb := '{}';  -- its keys are the OIDs of the tables whose gap may include deleted rows
   tables jsonb := '[]';
   answer boolean;
   prepared text;
@@ -200,6 +201,12 @@ for touched in
 loop
   if not touched.is_seen and not (triggers || coalesce(request -> 'excused', '{}')) ? touched.id then unarmed := unarmed || touched.reference; end if;
   gaps := gaps || jsonb_path_query_array(jsonb_build_object('table', touched.name, 'reason', {gap reason}), '$ ? (@.reason != null)');
+  if gaps -> -1 ->> 'table' = touched.name and exists (
+    select from unnest(touched.id::oid || array(select relid::oid from pg_partition_tree(touched.id::oid))) part
+    where pg_stat_get_xact_tuples_deleted(part) > 0 or current_setting('track_counts') = 'off')
+  then
+    unkept_deletes := unkept_deletes || jsonb_build_object(touched.id, true);
+  end if;
   continue when log_table is null or about -> 'tables' ? touched.name;
   execute format('select exists (select from %1$s where entries ~ $1 and n between (select coalesce(max(n), 0) from %1$s '
     'where kept is not null and xact <> txid_current()) and (select max(n) from %1$s))', log_table) into answer
@@ -225,6 +232,7 @@ perform set_config('syzygy.keep', '', true), set_config('syzygy.result', jsonb_b
 --- describe changes
 -- Row security without a policy also hides the log from pg_read_all_data. A backfill rewrites the comment only for news, or every ten seconds.
 if request -> 'is_batch' is distinct from 'true' or tables <> '[]' or not about -> 'gaps' @> gaps
+  or not coalesce(about -> 'unkept_deletes', '{}') @> unkept_deletes
   or extract(epoch from now()) + (about -> 'seconds')::numeric > (about -> 'expires_at')::numeric + 10
 then
   if (select bool_or(relrowsecurity) and not bool_or(relrowsecurity and oid = log_table) from pg_class
@@ -234,6 +242,7 @@ then
   {lock log description}
   {add gaps}
   about := about - 'restored' || jsonb_build_object('tables', (about -> 'tables') || tables,
+    'unkept_deletes', coalesce(about -> 'unkept_deletes', '{}') || unkept_deletes,
     'expires_at', floor(extract(epoch from clock_timestamp())) + (about -> 'seconds')::numeric);
   {write log description}
 end if;

@@ -38,12 +38,13 @@ begin
   from (select id, relation, layout, lag(layout) over (partition by relation order by id) as previous from {work}_entries where op = 'L') logged
   where layout is distinct from previous;
 
+  create unlogged table {work}_newer_logs as
+  select name, to_regclass(log) as log, to_regclass(listed.journal) as journal
+  from jsonb_to_recordset(request -> 'newer') listed (name text, log text, journal text)
+  where is_live and request -> 'pass' = '0' and has_table_privilege(to_regclass(log), 'select') and not row_security_active(to_regclass(log));
+
   create unlogged table {work}_later (log text, relation oid, before jsonb, is_written boolean);
-  for newer in
-    select name, to_regclass(log) as log, to_regclass(listed.journal) as journal
-    from jsonb_to_recordset(request -> 'newer') listed (name text, log text, journal text) where is_live and request -> 'pass' = '0'
-  loop
-    continue when (has_table_privilege(newer.log, 'select') and not row_security_active(newer.log)) is not true;
+  for newer in select * from {work}_newer_logs loop
     execute format($later$insert into {work}_later
       select $1, relation, (select jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) from generate_series(1, cardinality(cells) - 2, 3) i),
         written.n is not null
@@ -55,10 +56,11 @@ begin
   end loop;
   analyze {work}_later;
 
+  create unlogged table {work}_changed_sources (log text, tables text);
   if is_live then {sources}; else
     create unlogged table {work}_derived (relation oid, number text, source int);
     create unlogged table {work}_named (heir oid, attnum int2);
-    create unlogged table {work}_lost (source int, object text, copy text, is_present boolean, addition text);
+    create unlogged table {work}_lost (source int, object text, copy text, is_present boolean, addition text, is_unkept boolean);
   end if;
 
   -- A trigger reaches the logged tables that its code names, directly or through the triggers of the tables that it names.
@@ -85,5 +87,5 @@ begin
   perform set_config('syzygy.result', jsonb_build_object(
     'resumes', exists (select from {work}_journaled where outcome in {returned}),
     'relies_on_triggers', exists (select from {work}_journaled where outcome = 'left_to_trigger'))::text, true);
-  drop table {work}_journaled;
+  drop table {work}_journaled, {work}_newer_logs;
 end

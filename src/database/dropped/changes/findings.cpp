@@ -11,7 +11,8 @@ namespace {
 constexpr std::string_view kInsertedQuery = R"sql(select /* syzygy */ table_name, count(*)
 from {work}_insertions join {work}_forms using (form) group by 1 order by 1)sql";
 
-constexpr std::string_view kLostQuery = R"sql(select /* syzygy */ object, copy, is_present, addition from {work}_lost
+constexpr std::string_view kLostQuery = R"sql(select /* syzygy */ object, copy, is_present, addition, is_unkept
+from {work}_lost
 where source in (select source from {work}_derived join {work}_forms using (relation) join {work}_jobs using (form)
   where job in (select job from {work}_outcomes where outcome = 'source_dropped'))
 order by source)sql";
@@ -39,7 +40,7 @@ db::Sql<Findings> read_findings(CopySession& session, const std::string& work) {
   const db::Rows detachable = SYZYGY_TRY(rows_of(kDetachableQuery));
   Findings found;
   for (const db::Row& row : inserted) found.inserted.push_back({row[0], count_in(row[1])});
-  for (const db::Row& row : lost) found.lost.push_back({row[0], row[1], row[2] == "t", row[3]});
+  for (const db::Row& row : lost) found.lost.push_back({row[0], row[1], row[2] == "t", row[3], row[4] == "t"});
   for (const db::Row& row : conflicts) found.conflicts.push_back({row[0], row[1], count_in(row[2]), row[3]});
   for (const db::Row& row : removals) found.removals.push_back(row[0]);
   found.can_detach = detachable.front().front() == "t";

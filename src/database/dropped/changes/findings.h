@@ -20,6 +20,13 @@ struct LostSource {
   std::string copy;         // the name of its copy; empty: it has none
   bool is_present = false;  // another one has its name, but not its values
   std::string addition;     // SQL that adds it again, if the change log has its values
+  bool is_unkept = false;   // it exists, but the migration has deleted or overwritten values of it in a gap
+};
+
+// A newer change log that has overwritten or deleted what values of the migration may have come from.
+struct ChangedSource {
+  std::string log;
+  std::string tables;  // "prices, users"
 };
 
 // Rows that hold unique values which missing rows need.

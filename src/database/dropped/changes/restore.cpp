@@ -50,6 +50,9 @@ where outcome not in {returned} and (job % 2 = 1 or outcome in {obstacles}) grou
 constexpr std::string_view kNewerQuery =
     "select /* syzygy */ log, row_count from {work}_newer order by length(log) desc, log desc";
 
+constexpr std::string_view kChangedSourcesQuery =
+    "select /* syzygy */ log, tables from {work}_changed_sources order by length(log) desc, log desc";
+
 constexpr std::string_view kSilencedQuery = R"sql(select /* syzygy */ distinct tgname || ' on ' || table_name
 from {work}_triggers join {work}_forms using (relation) where is_silenced)sql";
 
@@ -207,6 +210,9 @@ class ChangeRestore {
       const auto newer = SYZYGY_TRY(read(kNewerQuery));
       result_.newer.clear();
       for (const db::Row& row : newer) result_.newer.push_back({row[0], count_in(row[1])});
+      const auto sources = SYZYGY_TRY(read(kChangedSourcesQuery));
+      result_.changed_sources.clear();
+      for (const db::Row& row : sources) result_.changed_sources.push_back({row[0], row[1]});
     }
     const auto writes = SYZYGY_TRY(read(kWritesQuery));
     jobs_.clear();

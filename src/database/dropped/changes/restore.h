@@ -35,6 +35,7 @@ struct ChangesRestored {
   std::set<std::string> silenced;  // the triggers that were disabled: "add_profile on accounts"
   std::string stopped_backfill;    // the ID of the unfinished backfill that wrote a log
   bool has_stopped_loop = false;   // likewise, a ForEachRow of Django
+  std::vector<ChangedSource> changed_sources;
 
   [[nodiscard]] std::uint64_t returned() const;
   [[nodiscard]] std::uint64_t skipped() const;

@@ -2,10 +2,12 @@
 --
 -- A column that was widened, or dropped and brought back, has an heir. The entries and layouts are rewritten as if it had always been that one.
 -- _lost has the columns and tables that are gone, and _derived the written columns whose values may have come from one of them.
--- _named has the columns that the migration's statements name.
+-- _named has the columns that the migration's statements name, and _changed_sources the newer logs that have changed a source.
 declare
   renewal record;
   has_reads boolean;
+  descriptions jsonb[] := array(
+    select substr(obj_description(log::regclass, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb from jsonb_array_elements_text(request -> 'logs') log);
 begin
   -- The copies that have been taken since. The number 0 is a whole table.
   create unlogged table {work}_losses as
@@ -16,9 +18,8 @@ begin
   create unlogged table {work}_reads as
   select dense_rank() over (order by statement::text) as statement, statement -> 'feeds' = 'true' as feeds,
     statement -> 'is_opaque' = 'true' as is_opaque, statement is null as is_unknown, named.*
-  from (select substr(obj_description(log::regclass, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb -> 'reads'
-        from jsonb_array_elements_text(request -> 'logs') log) described (reads)
-    left join jsonb_array_elements(reads) statement on true
+  from unnest(descriptions) about
+    left join jsonb_array_elements(about -> 'reads') statement on true
     left join jsonb_to_recordset(statement -> 'columns') named (relation oid, schema text, "table" text, number int, name text, type text, is_read boolean)
       on true;
   has_reads := not exists (select from {work}_reads where is_unknown);
@@ -77,25 +78,55 @@ begin
     select relation, number, object, case when number = 0 then to_regclass(table_sql) is not null
       else exists (select from pg_attribute where attrelid = relation and attname = name) end, null
     from {work}_losses where loss in ('drop', 'truncate') and not is_restored)
-  select (row_number() over (order by relation, number))::int as source, * from (
+  select (row_number() over (order by relation, number))::int as source, *, false as is_unkept from (
     select distinct on (relation, number) relation, number, coalesce(l.object, lost.object) as object, copy, is_present, addition
     from lost left join (select * from {work}_losses where loss in ('drop', 'truncate') and not is_restored) l using (relation, number)
     order by relation, number) distinct_losses;
 
+  -- A gap loses a source too: a table's deleted rows, or a column that one statement reads and another overwrites.
+  insert into {work}_lost (source, relation, number, object, is_unkept)
+  select (select count(*) from {work}_lost) + row_number() over (order by relation, number), relation, number, object, true from (
+    select relation, 0, concat_ws('.', nullif(schema, 'public'), "table")
+    from unnest(descriptions) about, jsonb_object_keys(about -> 'unkept_deletes') id
+      join (select relation, schema, "table" from {work}_heirs where heir <> relation
+            union select c.oid, nspname, relname from pg_class c join pg_namespace n on n.oid = relnamespace) tables on relation = id::oid
+    union select relation, number, table_name || '.' || name from {work}_reads, concat_ws('.', nullif(schema, 'public'), "table") table_name
+    where table_name in (select gap ->> 'table' from unnest(descriptions) about, jsonb_array_elements(about -> 'gaps') gap)
+    group by 1, 2, 3 having bool_or(is_read) and not bool_and(is_read)) unkept (relation, number, object);
+
+  -- What a newer log has overwritten or deleted is traced in the same way, but is no obstacle.
+  create unlogged table {work}_suspects as select source, relation, number, is_unkept as is_of_rows, null::text as log from {work}_lost;
+  for newer in select * from {work}_newer_logs loop
+    execute format($suspects$insert into {work}_suspects
+      select distinct null::int, relation, case op when 'D' then 0 else cells[i]::int end, true, $1
+      from (select change.* from %s chunk cross join lateral (%s) change where chunk.entries ~ $2 offset 0) entry,
+        generate_series(1, case op when 'D' then 1 when 'U' then cardinality(cells) - 2 end, 3) i
+      where op = 'D' or cells[i + 1] is distinct from cells[i + 2]$suspects$, newer.log, $changes${logged changes}$changes$)
+    using newer.name, (
+      select format('%s[[]"[UD]",(%s),', chr(10), string_agg(distinct case when is_unknown or is_opaque then '[0-9]+' else relation::text end, '|'))
+      from {work}_reads);
+  end loop;
+
   -- A statement's text says what its values may come from. Where it does not, a value that all rows got is taken for a constant.
+  -- Every UPDATE names its own table, so the text does not say whether it has read other rows of it.
   create unlogged table {work}_derived as
   with written as (
     select relation, key::int as number, min(value::text) <> max(value::text) or count(*) = 1 as varies
-    from {work}_entries, jsonb_each(after) where exists (select from {work}_lost) and before -> key is distinct from value
+    from {work}_entries, jsonb_each(after) where exists (select from {work}_suspects) and before -> key is distinct from value
     group by 1, 2 having bool_or(value <> 'null')),
   explained as (
     select *, array(select statement from {work}_reads r where (r.relation, r.number) = (written.relation, written.number)) as naming from written)
-  select distinct coalesce(heir, w.relation) as relation, coalesce(attnum, w.number)::text as number, source
-  from explained w join {work}_lost lost on (lost.relation, lost.number) <> (w.relation, w.number)
+  select distinct coalesce(heir, w.relation) as relation, coalesce(attnum, w.number)::text as number, source, log, lost.relation as origin
+  from explained w join {work}_suspects lost on (lost.relation, lost.number) <> (w.relation, w.number)
+      and (varies or not is_of_rows or (lost.relation, lost.number) <> (w.relation, 0))
     left join {work}_heirs h on (h.relation, h.number) = (w.relation, w.number) and is_inherited
   where varies and (not has_reads or naming = '{}' and lost.relation in (select relation from {work}_periods)) or exists (
     select from {work}_reads r where (statement = any (naming) or feeds and naming <> '{}' or varies and naming = '{}')
       and (is_read and r.relation = lost.relation and lost.number in (0, r.number) or is_opaque and varies));
+
+  with kept as (delete from {work}_derived where log is not null returning log, origin)
+  insert into {work}_changed_sources select log, string_agg(distinct concat_ws('.', nullif(nspname, 'public'), relname), ', ')
+  from kept join pg_class c on c.oid = origin join pg_namespace n on n.oid = relnamespace group by log;
 
   -- An heir takes the place of a helper column that had its number. In a restored table, a column without one gets a number that none has.
   for renewal in
@@ -125,5 +156,5 @@ begin
         from jsonb_each(layout -> 'columns') listed (number, about)))
     where relation = renewal.relation and first_id = renewal.first_id;
   end loop;
-  drop table {work}_losses, {work}_reads, {work}_heirs;
+  drop table {work}_losses, {work}_reads, {work}_heirs, {work}_suspects;
 end
