@@ -81,7 +81,7 @@ std::string copy_state_text(const dropped::Copy& copy) {
 
 // Each on a new line.
 std::string incompleteness_lines(const dropped::Copy& copy) {
-  const std::string gaps = gap_lines(copy.migration, copy.gaps);
+  std::string gaps = gap_lines(copy.migration, copy.gaps);
   if (!has_missing_rows(copy)) return gaps;
   return gaps + "\n" +
          sanitize_line(fmt::format("The last restore of {} could not return {}; rerun it to see why.", copy.migration,

@@ -204,7 +204,7 @@ ListedSchemas schemas_listed_by(std::string_view query) {
   if (!tree) return ListedSchemas::kUnknown;
   const JsonValue& select = postgres::child(tree->root(), "SelectStmt");
   const JsonValue& targets = postgres::list(select, "targetList");
-  if (targets.size() == 0) return schemas_in_values(postgres::list(select, "valuesLists"));
+  if (targets.empty()) return schemas_in_values(postgres::list(select, "valuesLists"));
   bool has_star = false;
   targets.walk([&](std::string_view key, const JsonValue&) {
     has_star |= key == "A_Star";
