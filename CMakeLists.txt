@@ -36,4 +36,6 @@ foreach(folder IN ITEMS
   endif()
 endforeach()
 include(cmake/unoptimized.cmake)
+include(cmake/built_once.cmake)
+include(cmake/large_units.cmake)
 include(cmake/install.cmake)

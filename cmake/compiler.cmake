@@ -41,7 +41,7 @@ endif()
 
 find_program(CCACHE ccache)
 if(CCACHE)
-  # The first two settings let checkouts share objects; the others let ccache accept the precompiled headers of unoptimized.cmake.
+  # The first two settings let checkouts share objects; the others let ccache accept the precompiled headers of precompiled.cmake.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
     CCACHE_PCH_EXTSUM=1 CCACHE_SLOPPINESS=time_macros ${CCACHE})
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -82,4 +82,23 @@ function(syzygy_targets_below variable directory)
     list(APPEND found ${below})
   endforeach()
   set(${variable} ${found} PARENT_SCOPE)
+endfunction()
+
+# syzygy_folder_of(VARIABLE TARGET): the folder that defines the target, such as src/workflow.
+function(syzygy_folder_of variable target)
+  get_target_property(directory ${target} SOURCE_DIR)
+  file(RELATIVE_PATH directory ${CMAKE_SOURCE_DIR} ${directory})
+  set(${variable} "${directory}" PARENT_SCOPE)
+endfunction()
+
+# syzygy_product_targets(VARIABLE): the programs and compiled libraries, without the tests and the SQL parser.
+function(syzygy_product_targets variable)
+  syzygy_targets_below(targets ${CMAKE_SOURCE_DIR})
+  foreach(target IN LISTS targets)
+    syzygy_folder_of(folder ${target})
+    if(NOT folder MATCHES "^(client|daemon|proto|src)(/|$)")
+      list(REMOVE_ITEM targets ${target})
+    endif()
+  endforeach()
+  set(${variable} ${targets} PARENT_SCOPE)
 endfunction()

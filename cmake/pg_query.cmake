@@ -67,6 +67,7 @@ if(NOT EXISTS ${pg_query_stamp})
 endif()
 
 file(GLOB sources ${pg_query_source}/src/*.c ${pg_query_source}/src/postgres/*.c ${pg_query_source}/protobuf/*.c ${pg_query_source}/vendor/*/*.c)
+list(FILTER sources EXCLUDE REGEX "/(pg_query_(fingerprint|normalize|summary[a-z_]*)|xxhash)\\.c$")  # features that Syzygy does not use
 add_library(pg_query STATIC ${sources} cmake/pg_query_types.c)
 set(postgres ${pg_query_source}/src/postgres/src)
 set_property(SOURCE ${postgres}_backend_parser_parse_type.c

@@ -31,7 +31,7 @@ demo_from_source() {
   choose_toolchain build run demo
   tree=$(quickest_preset)
   install_packages build
-  [ "$tree" = dev ] || [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: five to ten minutes on two cores"
+  [ "$tree" = dev ] || [ -x build/quick/daemon/syzygyd ] || say "building the two programs, once: three to six minutes on two cores"
   start_build build_in_one_line "$tree" syzygy syzygyd
   install_packages run demo
   finish_build

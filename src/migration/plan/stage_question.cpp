@@ -7,7 +7,7 @@
 namespace syzygy::migration {
 namespace {
 
-constexpr std::size_t kNamedMax = 20;  // migrations listed in one error
+constexpr std::size_t kMigrationsNamedMax = 20;  // migrations listed in one error
 
 std::string unparsed_lines(const Script& script) {
   std::string lines;
@@ -25,11 +25,12 @@ Error StageQuestion::ask(const CommandFlags& flags) const {
   Error error = *about.front().decision->question;
   error.message = flag_of(asked) + " cannot infer the stage of " +
                   (one ? "a pending migration:" : std::to_string(about.size()) + " pending migrations:");
-  for (std::size_t i = 0; i < std::min(about.size(), kNamedMax); ++i) {
+  for (std::size_t i = 0; i < std::min(about.size(), kMigrationsNamedMax); ++i) {
     const auto& [migration, decision] = about[i];
     error.message += "\n  " + migration->id.value + " " + decision->why + unparsed_lines(migration->up);
   }
-  if (about.size() > kNamedMax) error.message += "\n  and " + std::to_string(about.size() - kNamedMax) + " more";
+  if (about.size() > kMigrationsNamedMax)
+    error.message += "\n  and " + std::to_string(about.size() - kMigrationsNamedMax) + " more";
   error.message +=
       "\nSet the stage in syzygy.toml, under [stages.override]: \"" + first.value +
       "\" = \"pre_deploy\" (or post_deploy). Or ignore the stages: " + suggest(suggested::kMigrate, flags) + or_old();
@@ -40,10 +41,11 @@ Error StageQuestion::ask(const CommandFlags& flags) const {
 Error StageQuestion::ask_author() const {
   Error error = *about.front().decision->question;
   error.message += unparsed_lines(about.front().migration->up);
-  for (std::size_t i = 1; i < std::min(about.size(), kNamedMax); ++i) {
+  for (std::size_t i = 1; i < std::min(about.size(), kMigrationsNamedMax); ++i) {
     error.message += "\n" + about[i].decision->question->message + unparsed_lines(about[i].migration->up);
   }
-  if (about.size() > kNamedMax) error.message += "\nand " + std::to_string(about.size() - kNamedMax) + " more";
+  if (about.size() > kMigrationsNamedMax)
+    error.message += "\nand " + std::to_string(about.size() - kMigrationsNamedMax) + " more";
   return error;
 }
 

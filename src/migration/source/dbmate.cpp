@@ -11,20 +11,20 @@
 namespace syzygy::migration {
 namespace {
 
-struct Directive {
+struct DbmateDirective {
   bool up = false;
   std::string_view options;
 };
 
 // dbmate looks for it at the very start of a line.
-std::optional<Directive> directive(std::string_view line) {
+std::optional<DbmateDirective> directive(std::string_view line) {
   if (!line.starts_with("--")) return std::nullopt;
   line = trimmed(line.substr(2));
   for (const bool up : {true, false}) {
     const std::string_view word = up ? "migrate:up" : "migrate:down";
     if (!line.starts_with(word)) continue;
     const std::string_view rest = line.substr(word.size());
-    if (rest.empty() || rest.front() == ' ' || rest.front() == '\t') return Directive{up, trimmed(rest)};
+    if (rest.empty() || rest.front() == ' ' || rest.front() == '\t') return DbmateDirective{up, trimmed(rest)};
   }
   return std::nullopt;
 }

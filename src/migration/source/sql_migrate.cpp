@@ -11,13 +11,13 @@ namespace syzygy::migration {
 namespace {
 
 // The words after "-- +migrate"; nullopt if the line is not a directive.
-std::optional<std::vector<std::string>> directive(std::string_view line) {
-  constexpr std::string_view kPrefix = "+migrate";
+std::optional<std::vector<std::string>> sql_migrate_directive(std::string_view line) {
+  constexpr std::string_view kKeyword = "+migrate";
   line = trimmed(line);
   if (!line.starts_with("--")) return std::nullopt;
   line = trimmed(line.substr(2));
-  if (!line.starts_with(kPrefix)) return std::nullopt;
-  std::istringstream rest{std::string(line.substr(kPrefix.size()))};
+  if (!line.starts_with(kKeyword)) return std::nullopt;
+  std::istringstream rest{std::string(line.substr(kKeyword.size()))};
   std::vector<std::string> words;
   for (std::string word; rest >> word;) words.push_back(word);
   return words;
@@ -26,13 +26,14 @@ std::optional<std::vector<std::string>> directive(std::string_view line) {
 bool recognises_sql_migrate(const Listing& listing) {
   return std::ranges::any_of(listing.files, [](const SourceFile& file) {
     if (!file.text.contains("+migrate")) return false;
-    return std::ranges::any_of(lines_of(file.text), [](const Line& line) { return directive(line.text).has_value(); });
+    return std::ranges::any_of(lines_of(file.text),
+                               [](const Line& line) { return sql_migrate_directive(line.text).has_value(); });
   });
 }
 
-class SectionReader {
+class SqlMigrateReader {
  public:
-  explicit SectionReader(const SourceFile& file) : file_(file) {
+  explicit SqlMigrateReader(const SourceFile& file) : file_(file) {
     sections_.tool = "sql-migrate";
     sections_.down_directive = "-- +migrate Down";
     sections_.up_end = file.text.size();
@@ -42,7 +43,7 @@ class SectionReader {
     const std::size_t first = first_statement_at(file_.text);
     std::size_t stray = 0;  // the first line of a statement outside any section
     for (const Line& line : lines_of(file_.text)) {
-      if (const auto words = directive(line.text)) {
+      if (const auto words = sql_migrate_directive(line.text)) {
         SYZYGY_TRY(apply(*words, line));
       } else if (up_line_ == 0 && !sections_.down_start && stray == 0 && line.after() > first) {
         stray = line.number;
@@ -108,7 +109,7 @@ class SectionReader {
     std::string down;
     bool in_down = false;
     for (const Line& line : lines_of(file_.text)) {
-      const auto words = directive(line.text).value_or(std::vector<std::string>{});
+      const auto words = sql_migrate_directive(line.text).value_or(std::vector<std::string>{});
       if (!words.empty() && (words.front() == "Up" || words.front() == "Down")) in_down = words.front() == "Down";
       up.append(in_down ? "" : line.text).push_back('\n');
       if (line.number >= sections_.down_line) down.append(in_down ? line.text : "").push_back('\n');
@@ -126,7 +127,7 @@ class SectionReader {
 
 Result<std::vector<Migration>> read_sql_migrate(const Listing& listing, const SourceOptions& options) {
   auto migrations =
-      SYZYGY_TRY(read_each(listing, options, [](const SourceFile& file) { return SectionReader(file).read(); }));
+      SYZYGY_TRY(read_each(listing, options, [](const SourceFile& file) { return SqlMigrateReader(file).read(); }));
   std::ranges::sort(migrations, [](const Migration& a, const Migration& b) {
     const auto order = compare_ids(a.id.value, b.id.value);
     return order != 0 ? order < 0 : a.script < b.script;

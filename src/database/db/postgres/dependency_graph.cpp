@@ -3,7 +3,7 @@
 namespace syzygy::db {
 namespace {
 
-using migration::graph::Definition;
+using GraphDefinition = migration::graph::Definition;
 using migration::graph::lookup;
 
 // The functions that print definitions lock the tables concerned, so these queries read pg_depend instead. Objects
@@ -84,7 +84,7 @@ constexpr const char* kGraphColumns = R"(select c.relname, a.attname from pg_cat
 left join pg_catalog.pg_attribute a on a.attrelid = c.oid and not a.attisdropped and not c.relispartition
 where c.oid >= 16384 and c.relkind in ('r', 'p', 'v', 'm', 'f', 'S'))";
 
-void read_edge(const Row& row, Definition& from) {
+void read_edge(const Row& row, GraphDefinition& from) {
   if (!row[1].empty()) from.bound.relations.insert(row[1]);
   if (!row[2].empty()) from.bound.columns.insert({row[1], row[2]});
   if (!row[3].empty()) from.bound.types.insert(row[3]);
@@ -93,16 +93,16 @@ void read_edge(const Row& row, Definition& from) {
   if (row[6] == "t") from.drops_with_inputs = true;
 }
 
-Definition read_part(const Row& row, Definition part) {
-  using enum Definition::Kind;
-  static const std::map<std::string, Definition::Kind> kKinds = {{"view", kView},
-                                                                 {"rule", kRule},
-                                                                 {"type", kType},
-                                                                 {"domain check", kDomainCheck},
-                                                                 {"column", kColumn},
-                                                                 {"default", kDefault},
-                                                                 {"generated", kGeneratedColumn},
-                                                                 {"constraint", kConstraint}};
+GraphDefinition read_part(const Row& row, GraphDefinition part) {
+  using enum GraphDefinition::Kind;
+  static const std::map<std::string, GraphDefinition::Kind> kKinds = {{"view", kView},
+                                                                      {"rule", kRule},
+                                                                      {"type", kType},
+                                                                      {"domain check", kDomainCheck},
+                                                                      {"column", kColumn},
+                                                                      {"default", kDefault},
+                                                                      {"generated", kGeneratedColumn},
+                                                                      {"constraint", kConstraint}};
   part.kind = kKinds.at(row[1]);
   part.name = row[3];
   part.temporary = row[4] == "t";
@@ -110,8 +110,8 @@ Definition read_part(const Row& row, Definition part) {
   return part;
 }
 
-Definition read_routine(const Row& row, Definition routine) {
-  routine.kind = Definition::Kind::kRoutine;
+GraphDefinition read_routine(const Row& row, GraphDefinition routine) {
+  routine.kind = GraphDefinition::Kind::kRoutine;
   routine.body = row[2];
   routine.language = row[3];
   routine.from_extension = row[4] == "t";
@@ -119,8 +119,8 @@ Definition read_routine(const Row& row, Definition routine) {
   return routine;
 }
 
-Definition read_trigger(const Row& row, Definition trigger) {
-  trigger.kind = Definition::Kind::kTrigger;
+GraphDefinition read_trigger(const Row& row, GraphDefinition trigger) {
+  trigger.kind = GraphDefinition::Kind::kTrigger;
   trigger.name = row[2];
   trigger.temporary = row[3] == "t";
   trigger.function = row[4];
@@ -166,7 +166,7 @@ Sql<migration::DependencyGraph> read_dependency_graph(Connection& db) {
                                                 {kGraphKeys},
                                                 {kGraphMembers},
                                                 {kGraphColumns}}));
-  std::map<std::string, Definition> bound;  // by key, with only what its edges say
+  std::map<std::string, GraphDefinition> bound;  // by key, with only what its edges say
   for (const Row& row : results[0]) read_edge(row, bound[row[0]]);
   migration::DependencyGraph graph(migration::Dialect::kPostgres);
   for (const Row& row : results[1]) graph.add(row[2], read_part(row, lookup(bound, row[0])));
