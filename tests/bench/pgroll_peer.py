@@ -3,6 +3,8 @@
 It keeps the old and the new form of a table side by side: what changes a column copies it, and keeps both equal by triggers, until
 `complete` drops the old one, once nobody reads it any more. This application does, so only what it survives is completed here.
 
+It runs as a superuser, because it installs event triggers.
+
 SYZYGY_BENCH_PGROLL names a pgroll program to measure instead of the pinned version.
 """
 
@@ -13,6 +15,7 @@ import sys
 from pathlib import Path
 
 from figures import Bench
+from servers import as_superuser
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tools of the end-to-end tests
 
@@ -79,15 +82,15 @@ def install(bench: Bench, row: str) -> str | None:
 
 def preparation(program: str, url: str, directory: Path) -> "list[list[str]]":
     """What a database needs once, before the first migration."""
-    begin = [program, "--postgres-url", url]
+    begin = [program, "--postgres-url", as_superuser(url)]
     return [[*begin, "init"], [*begin, "baseline", "--yes", "0_base", str(directory)]]
 
 
 def migration(program: str, url: str, directory: Path, what: str) -> "list[str]":
     file = directory / "1_change.json"
     file.write_text(json.dumps({"operations": [OPERATIONS[what]]}))
-    return [program, "--postgres-url", url, "start", str(file), *(["--complete"] if what in COMPLETED else [])]
+    return [program, "--postgres-url", as_superuser(url), "start", str(file), *(["--complete"] if what in COMPLETED else [])]
 
 
 def completion(url: str) -> list[object]:
-    return [program(), "--postgres-url", url, "complete"]
+    return [program(), "--postgres-url", as_superuser(url), "complete"]

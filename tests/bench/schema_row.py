@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from figures import Bench, Failed
-from servers import Postgres
+from servers import Postgres, as_superuser
 from verify_row import timed
 
 TABLES_PER_MIGRATION = 100
@@ -58,7 +58,7 @@ def drift(bench: Bench) -> None:
 
         def compare(tables: int) -> Reading:
             log.write_text("")
-            total = timed([*syzygy, "drift", *project, "--scratch", postgres.url, "--output", "json"], 1, output)
+            total = timed([*syzygy, "drift", *project, "--scratch", as_superuser(postgres.url), "--output", "json"], 1, output)
             ended, text = time.time(), log.read_text()
             if f"column a on table public.t{tables - 1}" not in [one["subject"] for one in json.loads(output.read_text())["differences"]]:
                 raise Failed("the dropped column was not reported")

@@ -16,6 +16,12 @@ from typing import Any, Self
 
 from figures import Bench, Failed
 
+OWNER, SUPERUSER = "bench", "admin"
+
+
+def as_superuser(url: str) -> str:
+    return url.replace(f"//{OWNER}@", f"//{SUPERUSER}@")
+
 
 def free_port() -> int:
     with socket.socket() as probe:
@@ -177,7 +183,7 @@ class Etcd(Process):
 class Postgres:
     """A server of our own, as the user postgres where we are root: it refuses to run as root.
 
-    The role `bench` is a superuser, because measurements begin with a CHECKPOINT, and pgroll installs event triggers.
+    `url` is that of an ordinary owner, who may also request the CHECKPOINT with which a measurement begins.
     """
 
     def __init__(self, bench: Bench, fsync: bool = True) -> None:
@@ -192,7 +198,7 @@ class Postgres:
             user = pwd.getpwnam("postgres")
             os.chown(self.root, user.pw_uid, user.pw_gid)
             self.as_user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"]
-        self.run("initdb", "-D", self.root, "-U", "bench", "-A", "trust", "-N")
+        self.run("initdb", "-D", self.root, "-U", SUPERUSER, "-A", "trust", "-N")
         self.run(
             "pg_ctl",
             *("-D", self.root),
@@ -202,7 +208,12 @@ class Postgres:
             *("-o", f"-p {self.port} -c listen_addresses=127.0.0.1 -c unix_socket_directories='' -c fsync={fsync}"),
             "start",
         )
-        self.url = f"postgresql://bench@127.0.0.1:{self.port}/postgres"
+        self.url = f"postgresql://{OWNER}@127.0.0.1:{self.port}/postgres"
+        self.administer(f"CREATE ROLE {OWNER} LOGIN CREATEDB IN ROLE pg_checkpoint", f"ALTER DATABASE postgres OWNER TO {OWNER}")
+
+    def administer(self, *statements: str) -> None:
+        for statement in statements:
+            run(self.bin / "psql", "-X", "-c", statement, as_superuser(self.url))
 
     def run(self, program: str, *words: str | Path) -> None:
         done = subprocess.run(
@@ -232,7 +243,7 @@ class Postgres:
         try:
             yield name
         finally:
-            run(self.bin / "psql", "-X", "-c", f"DROP DATABASE {name} WITH (FORCE)", self.url)
+            self.administer(f"DROP DATABASE {name} WITH (FORCE)")  # the owner cannot end an autovacuum worker
 
     def figure(self, query: str) -> int:
         done = subprocess.run(

@@ -72,7 +72,8 @@ class Schemas:
         self.root, self.postgres = root, postgres
         self.names = [f"tenant{number}" for number in range(count)]
         # server_seconds() would count the processor time of autovacuum's workers as that of the tool being measured.
-        self.sql("ALTER SYSTEM SET autovacuum = off; SELECT pg_reload_conf(); CREATE TABLE customers (id serial, schema_name text);")
+        postgres.administer("ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()")
+        self.sql("CREATE TABLE customers (id serial, schema_name text);")
         self.sql("".join(f"CREATE SCHEMA {name};" for name in ("template", *self.names)))
         self.list_tenants()
 

@@ -54,7 +54,7 @@ def _run_sampled(command: list[object], postmaster: str, log: Path, peaks: Peaks
 
 def _measure(users: Users, command: list[object]) -> UndoFigures:
     users.psql("VACUUM", "CHECKPOINT")
-    peaks, postmaster = Peaks(), users.psql("SELECT pg_read_file('postmaster.pid')").split()[0]
+    peaks, postmaster = Peaks(), (users.postgres.root / "postmaster.pid").read_text().split()[0]
     return UndoFigures(users.measure(lambda: _run_sampled(command, postmaster, users.root / "output", peaks)), peaks)
 
 

@@ -10,7 +10,7 @@ import time
 from pathlib import Path
 
 from figures import Bench, Failed
-from servers import Postgres, environment
+from servers import Postgres, as_superuser, environment
 
 TABLES = 100
 COLUMNS = 13
@@ -74,7 +74,7 @@ def verify(bench: Bench) -> None:
             script.write_text("SET plan_cache_mode = force_generic_plan;\n" + 2 * checks)
             entries = [{"text": text, "role": role, "calls": 1} for text in texts]
             workload.write_text(json.dumps({"syzygy_workload": 1, "applied": ["0001"], "statements": entries}))
-            flags = ("--dir", root / "migrations", "--workload", workload, "--scratch", postgres.url, "--output", "json")
+            flags = ("--dir", root / "migrations", "--workload", workload, "--scratch", as_superuser(postgres.url), "--output", "json")
             theirs = timed(psql, 0, output)
             ours = timed([bench.build / "client/cli/syzygy", "verify", *flags], 1, output)
             report = json.loads(output.read_text())
