@@ -61,7 +61,8 @@ kubernetes-api | -         | the rollout check and upgrades of the charts on a r
 wasm          | -          | the npm package and the pure wheel against the native program (SYZYGY_WASM_CASES, 300; SYZYGY_CORPUS_CLONES)
 package       | -          | each package and image in an empty system; needs root
 
-tidy-changed  | on request         | part of tidy: the files that differ from SYZYGY_TIDY_BASE
+tidy-changed  | on request         | part of tidy: the files that differ from the last release, or from SYZYGY_TIDY_BASE
+gcc-changed   | on request         | part of gcc: the syntax of the same files
 corpus-sample | on request         | part of corpus: eight projects that the seed chooses
 frameworks-ci | on request         | part of frameworks: a rename and a drop with Rails, Hibernate and Django
 claims        | newest, on request | part of no-skips: the predicted locks, scans and rewrites of statements and lint rules, against the server

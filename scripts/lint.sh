@@ -52,4 +52,10 @@ check_tidy() {
 
 check_tidy_changed() { run_tidy cmake/tidy_changes.py; }
 
+check_gcc_changed() {
+  install_packages build unit consumer
+  build gcc-syntax generated
+  python3 -B cmake/gcc_changes.py build/gcc-syntax "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/gcc"
+}
+
 check_analyzer() { if [ -n "$sample" ]; then run_tidy scripts/tidy_sample.py analyzer; else run_tidy cmake/analyzer.py; fi; }

@@ -90,7 +90,16 @@ build_and_test() {
 }
 
 # test_suite LABELS [REGEX]: runs the tests that have none of these labels.
-test_suite() { build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} "${test_subset[@]}"; }
+test_suite() {
+  local skipped=
+  if [ -n "${SYZYGY_SKIP_UNAFFECTED:-}" ]; then
+    install_packages build  # for Python and git
+    skipped=$(python3 -B cmake/unaffected_tests.py)
+    echo "-- left out, because their subject has not changed (tests/selection/subjects.toml): ${skipped:-none}"
+  fi
+  build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} ${skipped:+--exclude-regex "^($skipped)\$"} \
+    "${test_subset[@]}"
+}
 
 test_core() {
   local modules

@@ -112,7 +112,7 @@ class CheckTest(ChecksProject):
         source = "".join(path.read_text() for path in (self.root / "scripts").iterdir())
         defined = {name.replace("_", "-") for name in re.findall(r"^check_(\w+)\(\)", source, re.MULTILINE)}
         listed = {job.split("@")[0] for job in self.jobs(SYZYGY_OS_RELEASE="missing")}
-        self.assertEqual(listed, defined - {"tidy-changed", "corpus-sample", "frameworks-ci", "claims", "verify"})
+        self.assertEqual(listed, defined - {"tidy-changed", "gcc-changed", "corpus-sample", "frameworks-ci", "claims", "verify"})
 
     def test_an_oracle_runs_on_the_oldest_and_the_newest_postgresql(self) -> None:
         self.assertEqual(self.jobs("split", "claims", "faults@16", "sim"), ["split@15", "split@18", "claims@18", "faults@16", "sim"])
@@ -308,6 +308,14 @@ class SelectionTest(MiniatureProject):
             self.execute("./dev", *command.split())
             self.assertEqual(set(self.events()) & (charts | dashboard | tools | together), expected, command)
 
+    def test_unaffected_tests_and_their_tools_are_left_out_only_on_request(self) -> None:
+        self.write("cmake/unaffected_tests.py", "print('e2e_charts|e2e_dash.*|e2e_g')")
+        self.execute("./dev", "test", "--all", SYZYGY_SKIP_UNAFFECTED="1")
+        self.assertEqual({event for event in self.events() if event.startswith("e2e_")}, {"e2e_capture", "e2e_gate", "e2e_tools"})
+        self.assertNotIn("helm", " ".join(self.events()))
+        self.execute("./dev", "test", "--all")
+        self.assertIn("e2e_charts", self.events())
+
     def test_the_corpus_check_builds_nothing_for_a_named_program(self) -> None:
         self.execute("./dev", "check", "corpus", SYZYGY="/usr/bin/syzygy", SYZYGY_CORPUS="guac umami")
         self.assertRegex(*self.events(), r"^install --jobs \d+ guac umami$")
@@ -346,7 +354,9 @@ class CiScriptTest(MiniatureProject):
 
     def test_it_runs_the_tests_and_then_the_linters(self) -> None:
         self.execute(".ci/run", FAIL="")
-        self.assertEqual(self.events(), ["test --all", "check format scripts consumer frameworks-ci tidy-changed"])
+        self.assertEqual(
+            self.events(), ["test --all", "check format scripts consumer frameworks-ci", "check gcc-changed", "check tidy-changed"]
+        )
 
     def test_a_failure_ends_the_run(self) -> None:
         self.execute(".ci/run", status=1, FAIL="test --all")

@@ -1,4 +1,4 @@
-"""Which base commit cmake/tidy_changes.py chooses, and which files it gives to clang-tidy, in a miniature repository."""
+"""Which files count as changed, and what clang-tidy, the syntax check and the suite then run, in a miniature repository."""
 
 import contextlib
 import io
@@ -13,7 +13,10 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "cmake"))
+import changes
+import gcc_changes
 import tidy_changes
+from unaffected_tests import SUBJECTS, unaffected_tests
 
 # ./dev test does not install clang-tidy. This substitute logs its last argument, and fails if that file contains the word "finding".
 CLANG_TIDY = """#!/bin/sh
@@ -29,6 +32,7 @@ SOURCES = {
     "tests/old.cpp": "",
     "tests/new.cpp": "",
     "tests/tidy_exempt.txt": "tests/old.cpp\n",
+    changes.NAMES_THE_RELEASE: 'released = "v1"\n',
     ".gitignore": "build\n",
 }
 
@@ -41,7 +45,7 @@ class Repository(unittest.TestCase):
         for name, text in SOURCES.items():
             self.append(name, text)
         self.git("init", "--initial-branch", "main")
-        self.first = self.commit()
+        self.git("update-ref", "refs/tags/v1", self.commit())
 
     def append(self, name, text="int added;\n"):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -59,31 +63,40 @@ class Repository(unittest.TestCase):
 
 
 class BaseTest(Repository):
-    def test_on_the_default_branch_it_is_the_parent(self):
-        second = self.commit()
-        self.commit()
-        self.assertEqual(tidy_changes.base_commit(self.root), second)
-
-    def test_on_another_branch_it_is_the_merge_base(self):
-        self.commit()
-        self.git("checkout", "-b", "feature", self.first)
-        for _ in range(2):
-            self.append("src/plan/plan.cpp")
+    def test_every_commit_since_the_release_counts(self):
+        for name in ("src/plan/plan.cpp", "tests/new.cpp"):
+            self.append(name)
             self.commit()
-        self.assertEqual(tidy_changes.base_commit(self.root), self.first)
-
-    def test_a_shallow_clone_compares_with_head(self):
-        head = self.commit()
-        self.git("clone", "--depth", "1", self.root.as_uri(), self.scratch / "clone")
-        self.assertEqual(tidy_changes.base_commit(self.scratch / "clone"), head)
+        self.assertEqual(changes.changed_files(self.root), {self.root / "src/plan/plan.cpp", self.root / "tests/new.cpp"})
 
     def test_it_can_be_named_and_must_then_exist(self):
-        self.commit()
-        self.commit()
-        os.environ["SYZYGY_TIDY_BASE"] = self.first[:7]
-        self.assertEqual(tidy_changes.base_commit(self.root), self.first)
+        self.append("src/plan/plan.cpp")
+        os.environ["SYZYGY_TIDY_BASE"] = self.commit()
+        self.assertEqual(changes.changed_files(self.root), set())
         os.environ["SYZYGY_TIDY_BASE"] = "missing"
-        self.assertRaisesRegex(SystemExit, "missing is not a commit", tidy_changes.base_commit, self.root)
+        self.assertRaisesRegex(SystemExit, "missing is not a commit", changes.changed_files, self.root)
+
+
+class SubjectsTest(Repository):
+    def setUp(self):
+        super().setUp()
+        self.append(SUBJECTS, 'plan = ["src/plan"]\nrules = ["src/rules/rules.cpp"]\n')
+
+    def test_a_test_runs_if_a_file_of_its_subject_is_edited_or_deleted(self):
+        self.append("src/planner.cpp")
+        self.assertEqual(unaffected_tests(self.root), ["plan", "rules"])
+        self.append("src/rules/rules.cpp")
+        self.assertEqual(unaffected_tests(self.root), ["plan"])
+        (self.root / "src/plan/plan.h").unlink()
+        self.assertEqual(unaffected_tests(self.root), [])
+
+    def test_every_test_runs_in_a_clone_without_the_release(self):
+        self.git("tag", "--delete", "v1")
+        self.assertEqual(unaffected_tests(self.root), [])
+
+    def test_a_subject_must_exist(self):
+        shutil.rmtree(self.root / "src/plan")
+        self.assertRaisesRegex(SystemExit, "lists src/plan, which does not exist", unaffected_tests, self.root)
 
 
 class SelectionTest(Repository):
@@ -141,7 +154,14 @@ class SelectionTest(Repository):
         self.assertEqual(self.read(), [])
         self.assertRegex(self.output.getvalue(), "not read within the time limit .*/tests/new.cpp")
 
-    def test_nothing_is_read_outside_a_git_checkout(self):
+    def test_everything_is_read_outside_a_git_checkout(self):
         shutil.rmtree(self.root / ".git")
-        self.assertEqual(self.read(), [])
-        self.assertIn("not a git checkout", self.output.getvalue())
+        self.assertEqual(self.read(), ["build/src/plan/Unity/unity.cxx", "build/src/rules/Unity/unity.cxx", "tests/new.cpp"])
+
+    def test_the_syntax_check_finds_a_collision_also_in_exempt_files_and_remembers_no_failure(self):
+        arguments = self.root, self.root / "build", self.scratch / "records"
+        self.append("tests/new.cpp")
+        self.assertEqual(gcc_changes.main(*arguments), 0)
+        self.append("tests/old.cpp")
+        self.assertEqual([gcc_changes.main(*arguments), gcc_changes.main(*arguments)], [1, 1])
+        self.assertIn("redefinition of 'added'", self.output.getvalue())
