@@ -66,7 +66,6 @@ class Shop:
         run(self.postgres.bin / "psql", "-Xq", "-c", f"CREATE DATABASE {self.root.name}", self.postgres.url)
         run(*self.migrate)
         self.psql(
-            "SET session_replication_role = replica",  # skips the checks of the foreign keys
             f"INSERT INTO orders (amount) SELECT n % 1000 FROM generate_series(1, {self.rows}) n",
             *(f"INSERT INTO {table} SELECT id, amount FROM orders WHERE id % 5 = 0" for table in ("items", "payments")),
             *(f"CREATE TABLE {table}_control AS TABLE {table}" for table in TABLES),
