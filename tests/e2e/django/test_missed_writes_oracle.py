@@ -203,6 +203,30 @@ class CorrectionTest(ReleaseCase):
         self.assert_finds("SELECT key, value FROM shop_item", "lower(value)")
 
 
+class RequiredFieldTest(ReleaseCase):
+    def fill_nulls_with(self, value):
+        self.begin("note = TextField(null=True)")
+        self.application("note = TextField()", store=STORE.format(", note='none'"))
+        self.manage("makemigrations", "shop", "--empty")
+        self.path(2).write_text(f"""{self.path(2).read_text()}
+    from django.db import models
+    operations = [
+        migrations.RunSQL("UPDATE shop_item SET note = {value} WHERE note IS NULL", migrations.RunSQL.noop),
+        migrations.AlterField("item", "note", models.TextField()),
+    ]
+""")
+        return self.manage("syzygysplit", "shop.0002")
+
+    def test_a_constant_in_both_stages_needs_no_answer(self):
+        self.assertNotIn("cannot ship", self.fill_nulls_with("'none'"))
+        self.ship()
+        self.assert_finds("SELECT key, note FROM shop_item", "'none'")
+
+    def test_a_copy_in_both_stages_misses_the_updates_of_its_source(self):
+        self.fill_nulls_with("lower(value)")
+        self.assertIn("[missed-writes]", self.lint(code=1))
+
+
 class UniqueFieldTest(ReleaseCase):
     def test_each_row_of_old_code_gets_its_own_value(self):
         self.begin("code = UUIDField(null=True, unique=True)")

@@ -10,6 +10,7 @@ from ..analysis.migration_sql import flat
 from ..analysis.sql.reads import NAME, plain, tables_filled, tables_read
 from ..analysis.sql.statements import statements
 from ..analysis.stage.config import Key, is_third_party
+from ..analysis.steps.step import Step
 from ..online.steps_file import StepsError, load
 from .code_reads import UNKNOWN, uses_of
 from .data_code import assigned_by, sql_texts
@@ -23,6 +24,7 @@ _ANSWERED = re.compile(rf"--\s*syzygy:ignore(?:-file)?\b.*\b(?:{'|'.join(SQL_RUL
 _TEMPORARY = re.compile(rf"(?i)\bCREATE\s+TEMP\w*\s+TABLE\s+{NAME}")
 _TRIGGER = re.compile(rf"(?i)\bCREATE (?:OR REPLACE |CONSTRAINT )?TRIGGER [^;]*? ON {NAME}")
 _FUNCTION = re.compile(r"(?is)\bRETURNS\s+trigger\b.*?(?:(\$\w*\$).*?\1|'(?:[^']|'')*')")
+_NULL_FILL = re.compile(rf'(?i)UPDATE {NAME} SET "?(?P<column>\w+)"? ?=(?P<value>.*) WHERE "?(?P=column)"? IS NULL')
 _ROW_ASSIGNMENT = re.compile(r'(?i)\bNEW\."?(\w+)"?\s*:?=|\bINTO\s+NEW\."?(\w+)')
 
 
@@ -75,7 +77,7 @@ class _Migration:
 
     def _of_sql(self, operation: Any) -> Tuple[Set[str], Set[str]]:
         texts = [text for text in sql_texts(operation) if self._old_tables(text) and not _ANSWERED.search(text)]
-        texts = [text for text in texts if not (self._fills_constants(text) or self._is_followed(text))]
+        texts = [text for text in texts if not (self._fills_constants(text) or self._replaces_nulls_twice(text) or self._is_followed(text))]
         sources = {self._shown(name) for text in texts for name in self._old_tables(text)}
         return sources, {self._shown(name) for text in texts for name in tables_filled(text)}
 
@@ -118,11 +120,29 @@ class _Migration:
         table = next((table for table in self._old if found and table.name == plain(found[1])), None)
         if found is None or table is None:
             return False
-        columns = [*table.columns.values(), *(one.stored for one in self._history.drops if one.stored.parent is table)]
+        columns = self._columns_of(table)
         new = {name for column in columns if self._release.has(column.added) for name in column.names}
         old = {name for column in columns if not self._release.has(column.added) for name in column.names}
         assigned = assigned_by(statement)
         return bool(assigned) and new.issuperset(assigned) and old.isdisjoint(re.findall(r"\w+", found[2].lower()))
+
+    def _replaces_nulls_twice(self, text: str) -> bool:
+        """Whether it gives a column's NULLs a constant, and a post-deploy step does so again, as before SET NOT NULL.
+
+        A constant has no source that could change, and the second run finds each NULL that old code has written meanwhile.
+        """
+        found = _NULL_FILL.fullmatch(" ".join(statements(text)))
+        table = next((table for table in self._old if found and table.name == plain(found[1])), None)
+        if found is None or table is None:
+            return False
+        columns = {name for column in self._columns_of(table) for name in column.names}
+        if not {"select", "from", *columns}.isdisjoint(re.findall(r"\w+", found["value"].lower())):
+            return False
+        repeats = (step.sql for step in self._steps_of(self._key) if step.deferred and table.name in step.sql)
+        return any(found["column"].lower() in assigned_by(sql) for sql in repeats)
+
+    def _columns_of(self, table: Stored) -> List[Stored]:
+        return [*table.columns.values(), *(one.stored for one in self._history.drops if one.stored.parent is table)]
 
     def _is_followed(self, text: str) -> bool:
         """Whether the release puts a trigger on a table that the statement reads, and has a trigger function that writes its target."""
@@ -139,11 +159,15 @@ class _Migration:
         """What the migration runs before the deployment, as far as its files have that as SQL."""
         migration = self._release.graph.nodes[key]
         texts = [text for _, operation in flat(migration.operations) for text in sql_texts(operation)]
-        try:
-            texts += [step.sql for step in load(migration).steps if not step.deferred] if getattr(migration, "steps", "") else []
-        except StepsError:  # reported as stale steps
-            pass
+        texts += [step.sql for step in self._steps_of(key) if not step.deferred]
         return "".join(f"{text}\n;\n" for text in texts)
+
+    def _steps_of(self, key: Key) -> List[Step]:
+        migration = self._release.graph.nodes[key]
+        try:
+            return load(migration).steps if getattr(migration, "steps", "") else []
+        except StepsError:  # reported as stale steps
+            return []
 
     def _shown(self, name: str) -> str:
         return next((".".join(table.model) for table in self._tables if table.name == name and table.model), name)
