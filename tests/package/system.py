@@ -14,7 +14,7 @@ import unittest
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 DIST = os.path.join(ROOT, "dist")
 SYSTEMS = os.path.join(ROOT, "build", "systems")
-BUILD_SECONDS = 7200  # the optimised build takes 45 processor minutes without a compiler cache
+BUILD_SECONDS = 7200  # for an optimised build on a slow machine, without a compiler cache
 ENTER = """root=$1; shift
 mkdir -p "$root/proc" "$root/dev" "$root/tmp"
 mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && exec chroot "$root" "$@"
