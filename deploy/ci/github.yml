@@ -12,7 +12,7 @@ permissions:
   pull-requests: write # for the comment
 
 env:
-  SYZYGY_IMAGE: registry.example.com/syzygy:0.6.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_IMAGE: registry.example.com/syzygy:0.7.0 # docker build -t ... . in Syzygy's repository
 
 jobs:
   migrations:
