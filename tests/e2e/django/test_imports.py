@@ -72,6 +72,15 @@ class ImportsTest(unittest.TestCase):
         ]
         self.assertEqual(len(set(files)), len(dict(files)), "a file was loaded twice")
 
+    def test_the_constants_that_the_package_no_longer_uses_import(self) -> None:
+        warnings.filterwarnings("ignore", PACKAGE, DeprecationWarning)
+        from syzygy_client.lock_wait import BRIEF_SHARE
+        from syzygy_client.stages.temporary_defaults import MISSED_ROWS
+        from syzygy_client.step_guard import BEATS_PER_LEASE
+
+        self.assertEqual((BRIEF_SHARE, BEATS_PER_LEASE), (0.1, 4))
+        self.assertIn("A pre-deploy fill misses", MISSED_ROWS)
+
     def test_an_old_path_warns_its_importer_and_is_the_new_module(self) -> None:
         with self.assertWarnsRegex(
             DeprecationWarning, r"stages\.config is internal, and has moved to \S+\.analysis\.stage\.config"

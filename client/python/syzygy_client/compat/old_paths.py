@@ -14,7 +14,13 @@ _PREFIX = "syzygy_client."
 _DISSOLVED = ("changed", "dropped", "lint", "observed", "rows", "take_back")
 
 # The name that an old module had and its successor lacks. The module `retired` defines it.
-_RETIRED = {"heartbeat": "Heartbeat", "table_locks": "upgraded_tables"}
+_RETIRED = {
+    "heartbeat": "Heartbeat",
+    "lock_wait": "BRIEF_SHARE",
+    "stages.temporary_defaults": "MISSED_ROWS",
+    "step_guard": "BEATS_PER_LEASE",
+    "table_locks": "upgraded_tables",
+}
 
 _MOVED = {
     "activity": "database.activity",

@@ -1,9 +1,13 @@
-"""The class and the function of 0.6.0 that the package no longer uses."""
+"""The names of 0.6.0 that the package no longer uses."""
 
 import threading
 from typing import AbstractSet, Callable, List, Optional, Sequence
 
 from ..analysis.sql.table_locks import TableLock, upgrades
+
+BEATS_PER_LEASE = 4
+BRIEF_SHARE = 0.1
+MISSED_ROWS = "A pre-deploy fill misses the rows that old code writes afterwards, which get the default."  # 0.6.0 added unsafe advice
 
 
 def upgraded_tables(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[str]:
