@@ -9,6 +9,7 @@ import re
 import subprocess
 import sys
 import tomllib
+from collections import defaultdict
 from pathlib import Path
 
 from tidy import Unit, sources_of
@@ -45,15 +46,42 @@ def included_names(source: Path) -> tuple[str, ...]:
     return tuple(f"/{name}" for name in re.findall(r'^#include "(.*)"', source.read_text(), re.MULTILINE))
 
 
+def includers_of(files: list[Path]) -> dict[Path, list[Path]]:
+    """For each header among the files, those that include it directly."""
+    named: dict[str, list[Path]] = defaultdict(list)
+    for file in files:
+        named[file.name].append(file)
+    includers: dict[Path, list[Path]] = defaultdict(list)
+    for file in files:
+        for name in included_names(file):
+            for header in named[name.rpartition("/")[2]]:
+                if str(header).endswith(name):
+                    includers[header].append(file)
+    return includers
+
+
+def users_of(header: Path, includers: dict[Path, list[Path]]) -> list[Path]:
+    """The sources that include the header. If there are none, those that include it through the fewest other headers."""
+    seen, level = {header}, [header]
+    while level:
+        level = sorted({file for included in level for file in includers[included]} - seen)
+        seen.update(level)
+        if sources := [file for file in level if file.suffix != ".h"]:
+            return sources
+    return []
+
+
 def affected_units(root: Path, units: list[Unit]) -> list[Unit]:
     """The units that contain a changed source, and for each changed header one unit that includes it."""
     changed = changed_files(root)
     if changed is None:
         return units
-    includes = {source: included_names(source) for unit in units for source in sources_of(unit)}
-    wanted = changed.intersection(includes)
-    for header in sorted(str(path) for path in changed if path.suffix == ".h"):
-        users = [source for source, names in includes.items() if header.endswith(names)]
+    sources = [source for unit in units for source in sources_of(unit)]
+    headers = [root / name for name in git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "*.h").split("\0") if name]
+    includers = includers_of([file for file in sources + headers if file.exists()])
+    wanted = changed.intersection(sources)
+    for header in sorted(path for path in changed if path.suffix == ".h"):
+        users = users_of(header, includers)
         if wanted.isdisjoint(users):
             wanted.update(users[:1])
     return [unit for unit in units if not wanted.isdisjoint(sources_of(unit))]

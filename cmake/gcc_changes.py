@@ -30,7 +30,9 @@ def compiles(unit: Unit, records: Path) -> bool:
 
 def main(root: Path, build: Path, records: Path) -> int:
     commands = json.loads((build / "compile_commands.json").read_text())
-    units = affected_units(root, [unit for unit in commands if "/Unity/" in unit["file"]])
+    # A source with its own options, or alone in its target, is in no unity file.
+    ours = [unit for unit in commands if "/Unity/" in unit["file"] or not Path(unit["file"]).is_relative_to(build)]
+    units = affected_units(root, ours)
     print(f"Units with a changed file: {len(units)}.", flush=True)
     records.mkdir(parents=True, exist_ok=True)
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

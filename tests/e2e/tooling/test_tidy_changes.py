@@ -26,7 +26,8 @@ echo "$file" >>"$0.log"
 ! grep -q finding -- "$file"
 """
 SOURCES = {
-    "src/plan/plan.h": "",
+    "src/plan/plan.h": '#include "plan/step.h"\n',
+    "src/plan/step.h": "",
     "src/plan/plan.cpp": '#include "plan/plan.h"\n',
     "src/rules/rules.cpp": '#include "plan/plan.h"\n',
     "tests/old.cpp": "",
@@ -136,6 +137,10 @@ class SelectionTest(Repository):
         self.append("src/rules/rules.cpp")
         self.assertEqual(self.read(), ["build/src/rules/Unity/unity.cxx"])
 
+    def test_a_header_that_only_headers_include_is_read_too(self):
+        self.append("src/plan/step.h")
+        self.assertEqual(self.read(), ["build/src/plan/Unity/unity.cxx"])
+
     def test_a_folder_is_read_with_its_own_settings(self):
         self.append("src/rules/rules.cpp")
         self.assertEqual(self.read(), ["build/src/rules/Unity/unity.cxx"])
@@ -165,3 +170,10 @@ class SelectionTest(Repository):
         self.append("tests/old.cpp")
         self.assertEqual([gcc_changes.main(*arguments), gcc_changes.main(*arguments)], [1, 1])
         self.assertIn("redefinition of 'added'", self.output.getvalue())
+
+    def test_the_syntax_check_reads_a_source_outside_the_unity_files(self):
+        self.append("src/alone.cpp", "not C++\n")
+        file = str(self.root / "src/alone.cpp")
+        unit = {"directory": str(self.root), "file": file, "command": f"clang++-19 -o alone.o -c {file}"}
+        (self.root / "build/compile_commands.json").write_text(json.dumps([unit]))
+        self.assertEqual(gcc_changes.main(self.root, self.root / "build", self.scratch / "records"), 1)
