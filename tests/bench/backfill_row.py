@@ -5,7 +5,6 @@ Each measurement runs in a fresh copy of one database, and then checks that no r
 
 import json
 import re
-import resource
 import subprocess
 import sys
 import time
@@ -16,8 +15,8 @@ from functools import partial
 from pathlib import Path
 
 import pgroll_peer
-from backfill_shapes import FILL, LARGE, NOTHING, PGROLL, PLAIN, RELEASED, SHAPES, SYZYGY, Shape
-from figures import MS, Bench, Failed, ms
+from backfill_shapes import FILL, LARGE, NOTHING, PGROLL, PLAIN, SHAPES, SYZYGY, Shape
+from figures import MS, Bench, Failed
 from servers import Daemon, Postgres, Process, run
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tools of the end-to-end tests
@@ -27,7 +26,6 @@ IDLE_SECONDS = 10
 # The goals.
 EXTRA_WAIT = 20 * MS
 TIMES_PLAIN = 3
-TIMES_RELEASED = 1.1
 TOLERANCE = 1.2  # for "constant" memory and "linear" time
 
 
@@ -35,7 +33,6 @@ TOLERANCE = 1.2  # for "constant" memory and "linear" time
 class Figures:
     took: int
     peak_memory: int  # bytes, of the tool
-    client_time: float  # the tool's own processor time
     longest_wait: int
 
 
@@ -60,13 +57,14 @@ def backfill(bench: Bench) -> None:
             template = f"table{number}"
             psql(postgres, "postgres", f"CREATE DATABASE {template}")
             psql(postgres, template, *replace(shape, rows=shape.rows * rows // FILL.rows).setup())
-            results[shape] = bench.medians(f"backfill, {shape.name}", {tool: partial(once, template, shape, tool) for tool in tools})
+            measurements = {tool: partial(once, template, shape, tool) for tool in tools}
+            results[shape] = bench.medians(f"backfill, {shape.name}", measurements, ours=[SYZYGY])
             _report(bench, shape, results[shape], results.get(FILL, {}))
 
 
 def available(bench: Bench, row: str, tools: Iterable[str]) -> list[str]:
     """Those of the tools that this run measures."""
-    conditions = {NOTHING: lambda: not bench.page, RELEASED: lambda: bench.released, PGROLL: lambda: pgroll_peer.install(bench, row)}
+    conditions = {NOTHING: lambda: not bench.page, PGROLL: lambda: pgroll_peer.install(bench, row)}
     return [tool for tool in tools if tool not in conditions or conditions[tool]()]
 
 
@@ -85,8 +83,7 @@ def _prepare(bench: Bench, daemon: Daemon, postgres: Postgres, database: str, sh
     return {
         NOTHING: ["sleep", IDLE_SECONDS],
         PLAIN: [postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", file, url],
-        SYZYGY: [bench.build / "client/cli/syzygy", "migrate", *party, "--database", url, "--dir", directory],
-        RELEASED: [bench.released, "migrate", *party, "--database", url, "--dir", directory],
+        SYZYGY: [bench.syzygy, "migrate", *party, "--database", url, "--dir", directory],
     }[tool]
 
 
@@ -98,17 +95,17 @@ def measure(bench: Bench, postgres: Postgres, database: str, command: list[objec
     with Process(*application, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as load, open(log, "w") as output:
         if load.line() != "ready":
             raise Failed("stall_bench failed")
-        began, used, peak_memory = time.monotonic_ns(), _children_time(), 0
+        began, peak_memory = time.monotonic_ns(), 0
         with Process(*command, stdout=output, stderr=output) as tool:
             while tool.child.poll() is None:
                 peak_memory = _peak_memory(tool.pid) or peak_memory
                 with suppress(subprocess.TimeoutExpired):
                     tool.child.wait(0.05)
-        took, client_time = time.monotonic_ns() - began, _children_time() - used
+        took = time.monotonic_ns() - began
         if tool.child.returncode != 0:
             raise Failed(f"{command[0]}: {log.read_text()}")
         load.child.stdin.close()
-        return Figures(took, peak_memory, client_time, max(json.loads(load.line())["waits"]))
+        return Figures(took, peak_memory, max(json.loads(load.line())["waits"]))
 
 
 def complete_pgroll(postgres: Postgres, database: str, started: Figures) -> Figures:
@@ -116,11 +113,6 @@ def complete_pgroll(postgres: Postgres, database: str, started: Figures) -> Figu
     began = time.monotonic_ns()
     run(*pgroll_peer.completion(url_of(postgres, database)))
     return replace(started, took=started.took + time.monotonic_ns() - began)
-
-
-def _children_time() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return (usage.ru_utime + usage.ru_stime) * 1e9
 
 
 def _peak_memory(pid: int) -> int:
@@ -150,14 +142,9 @@ def compare(bench: Bench, name: str, results: dict[str, Figures], time_goals: di
         bench.wait(f"{name}: {tool}", figures.longest_wait, figures.took, wait_goal if tool == SYZYGY else None)
     if SYZYGY not in results:
         return
-    ours, goals = results[SYZYGY], time_goals | {RELEASED: TIMES_RELEASED}
-    for tool in (PLAIN, PGROLL, RELEASED):
+    for tool in (PLAIN, PGROLL):
         if tool in results:
-            bench.ratio(f"{name}: time against {tool}", ours.took, results[tool].took, goals.get(tool))
-    if released := results.get(RELEASED):
-        # `./dev check upgrade` builds earlier releases without optimization, which could hide slower SQL in this one.
-        what = f"{name}: the same without the clients' processor time ({ms(ours.client_time)} and {ms(released.client_time)})"
-        bench.ratio(what, ours.took - ours.client_time, released.took - released.client_time, TIMES_RELEASED)
+            bench.ratio(f"{name}: time against {tool}", results[SYZYGY].took, results[tool].took, time_goals.get(tool))
 
 
 def url_of(postgres: Postgres, database: str) -> str:

@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 
 NOTHING, PLAIN, PGROLL, SYZYGY = "no migration", "plain statement", "pgroll", "**Syzygy**"
-RELEASED = "the earlier release"
 _FILL = "UPDATE orders SET cents = amount * 100 WHERE cents IS NULL"
 
 
@@ -36,7 +35,7 @@ class Shape:
         ]
 
 
-FILL = Shape("fill", tools=(NOTHING, PLAIN, SYZYGY, RELEASED, PGROLL))
+FILL = Shape("fill", tools=(NOTHING, PLAIN, SYZYGY, PGROLL))
 LARGE = Shape("ten million rows", tools=(SYZYGY,), rows=10_000_000)
 SHAPES = (
     FILL,

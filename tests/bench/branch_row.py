@@ -22,7 +22,7 @@ class Usage:
 def measure(bench: Bench, root: Path, command: str) -> Usage:
     log = root.with_suffix(".log")
     with log.open("w") as output:
-        process = subprocess.Popen([bench.build / "client/cli/syzygy", command], cwd=root, env=environment(), stdout=output, stderr=output)
+        process = subprocess.Popen([bench.syzygy, command], cwd=root, env=environment(), stdout=output, stderr=output)
     _, process.returncode, usage = os.wait4(process.pid, 0)
     if process.returncode != 0:
         raise Failed(f"syzygy {command} failed: {log.read_text()}")
@@ -45,7 +45,8 @@ def split_branch(bench: Bench, change: str) -> None:
             steps.unlink()
         return measure(bench, root, "split")
 
-    usage = bench.medians(f"branch {change}", {"split": split_again, "check": lambda: measure(bench, root, "check")})
+    commands = {"split": split_again, "check": lambda: measure(bench, root, "check")}
+    usage = bench.medians(f"branch {change}", commands, ours=commands)
     split, megabytes, check = usage["split"].seconds, usage["split"].megabytes, usage["check"].seconds
     bench.line(
         f"`split` of {BRANCH} {change} after {history:,} files; `check` takes {check:.2f} s",

@@ -19,7 +19,7 @@ def migrate(bench: Bench) -> None:
         commands = {
             "psql": [postgres.bin / "psql", "-X", "-c", "select 1", postgres.url],
             "syzygy": [
-                bench.build / "client/cli/syzygy",
+                bench.syzygy,
                 "migrate",
                 *("--daemon", daemon.grpc),
                 *("--target", "bench-migrate"),
@@ -58,7 +58,7 @@ def lint(bench: Bench) -> None:
     files, root = 1_000 if bench.quick else 10_000, bench.directory / "lint"
     root.mkdir()
     try:
-        seconds = bench.medians("lint", lint_bench.linters(bench.build / "client/cli/syzygy", root, files))
+        seconds = bench.medians("lint", lint_bench.linters(bench.syzygy, root, files), ours=["syzygy"])
     except RuntimeError as error:
         raise Failed(str(error)) from error
     ours, theirs = (seconds[name].processor for name in ("syzygy", "squawk"))

@@ -33,9 +33,11 @@ class Project:
     direct_url: str
     file_format: Callable[[int, str], tuple[str, str]]  # the name and text of a file, from its number and SQL
     files: int = 0
+    columns: int = 0  # that those files add
 
     def add(self, sql: str) -> None:
         self.files += 1
+        self.columns += sql.count("ADD COLUMN")
         name, text = self.file_format(self.files, sql)
         (self.directory / name).write_text(text)
 
@@ -57,9 +59,11 @@ def distance(bench: Bench) -> None:
         ports = dict.fromkeys((*PEERS, SYZYGY), relay.port) | ({} if bench.page else {SYZYGY_LOCAL: postgres.port})
         projects = {tool: _project(bench, daemon, postgres, tool, f"distance{n}", ports[tool]) for n, tool in enumerate(ports)}
         run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
-        medians = bench.medians("stall distance", {tool: partial(_run, bench, project) for tool, project in projects.items()})
+        medians = bench.medians(
+            "stall distance", {tool: partial(_run, bench, project) for tool, project in projects.items()}, ours=[SYZYGY]
+        )
         for project in projects.values():
-            _check_applied(postgres, project, bench.runs * (SMALL_MIGRATIONS + (0 if bench.page else 10)))
+            _check_applied(postgres, project)
     _report(bench, medians)
 
 
@@ -85,7 +89,7 @@ def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, databa
         command = [Path(tools()) / "dbmate", "--url", url, "--migrations-dir", directory, "--no-dump-schema", "migrate"]
     else:
         party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
-        command = [bench.build / "client/cli/syzygy", "migrate", *party, "--database", url, "--dir", directory]
+        command = [bench.syzygy, "migrate", *party, "--database", url, "--dir", directory]
     project = Project(directory, command, direct_url, _dbmate_file if tool == "dbmate" else _up_file)
     project.add("SELECT 1;\n")
     project.migrate()
@@ -121,11 +125,11 @@ def _longest_wait(bench: Bench, project: Project) -> int:
         return max(json.loads(load.line())["waits"])
 
 
-def _check_applied(postgres: Postgres, project: Project, columns: int) -> None:
+def _check_applied(postgres: Postgres, project: Project) -> None:
     query = "select count(*) from pg_attribute where attname ~ '^(extra|small)_[0-9]'"
     found = int(run(postgres.bin / "psql", "-X", "-A", "-t", "-c", query, project.direct_url))
-    if found != columns:
-        raise Failed(f"{project.command[0]} added {found} of {columns} columns")
+    if found != project.columns:
+        raise Failed(f"{project.command[0]} added {found} of {project.columns} columns")
 
 
 def _report(bench: Bench, medians: dict[str, dict[str, float]]) -> None:

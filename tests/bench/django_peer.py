@@ -33,7 +33,6 @@ INSTALLED_APPS = ["syzygy_client", "shop"]
 DATABASES = {{"default": {{"ENGINE": "django.db.backends.postgresql", "NAME": {name!r}, "HOST": {host!r}, "PORT": {port!r}, "USER": {user!r}}}}}
 SYZYGY = {{"target": {name!r}}}
 """
-CLIENT = Path(__file__).resolve().parents[2] / "client" / "python"
 
 # The tables as the benchmark has made them.
 TABLES = """
@@ -74,12 +73,12 @@ def installed(build: Path) -> Path:
     return python
 
 
-def project(root: Path, operation: str, with_client: bool, **database: str) -> "list[str]":
-    """Writes it into that directory; the words behind Python's that migrate."""
+def project(root: Path, operation: str, client: Path | None, **database: str) -> "list[str]":
+    """Writes it into that directory; the words behind Python's that migrate. `client` contains syzygy_client, if that is to be used."""
     (root / "shop" / "migrations").mkdir(parents=True)
     for package in ("shop", "shop/migrations"):
         (root / package / "__init__.py").touch()
-    (root / "settings.py").write_text((CLIENT_SETTINGS if with_client else SETTINGS).format(client=str(CLIENT), **database))
+    (root / "settings.py").write_text((CLIENT_SETTINGS if client else SETTINGS).format(client=str(client), **database))
     (root / "shop/migrations/0001_tables.py").write_text(TABLES)
-    (root / "shop/migrations/0002_change.py").write_text(CHANGE.format(operation=operation, atomic=with_client))
+    (root / "shop/migrations/0002_change.py").write_text(CHANGE.format(operation=operation, atomic=client is not None))
     return ["-m", "django", "migrate", "shop", "--settings", "settings", "--pythonpath", str(root)]

@@ -13,6 +13,7 @@ from key_row import read_waits
 from servers import Postgres, Process, run, until
 
 ROWS = 1_000_000  # SYZYGY_BENCH_ROWS overrides it
+PAGE_ROWS = 300_000
 TRANSACTIONS_PER_SECOND = 200
 EXTRA_WAIT = 20 * MS  # the goal
 FAX = "'+44 20 ' || lpad(id::text, 8, '0')"
@@ -37,7 +38,7 @@ class Users:
 
     def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
         self.bench, self.name = bench, name
-        self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
+        self.postgres, self.rows, self.program = postgres, rows, bench.syzygy
         self.url = f"{postgres.url.rsplit('/', 1)[0]}/{name}?sslmode=disable"
         self.root = bench.directory / name
         self.migrations = self.root / "migrations"
@@ -128,11 +129,11 @@ def _drop_and_restore(template: Users) -> dict[str, DropFigures]:
 
 def drop(bench: Bench) -> None:
     with Postgres(bench) as postgres:
-        template = Users(bench, postgres, "users", bench.rows(ROWS)).create()
+        template = Users(bench, postgres, "users", bench.rows(PAGE_ROWS if bench.page else ROWS)).create()
         tools = {"kept": partial(_drop_and_restore, template)}
         if not bench.page:
             tools["plain"] = partial(_drop_without_copy, template)
-        for tool, steps in bench.medians("drop", tools).items():
+        for tool, steps in bench.medians("drop", tools, ours=tools).items():
             for step, figures in steps.items():
                 name = f"drop a column, {template.rows:,} rows, {step}"
                 limit = template.measure_idle(name, figures.took) + EXTRA_WAIT if tool == "kept" and not bench.page else None

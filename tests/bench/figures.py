@@ -2,13 +2,17 @@
 
 import os
 import statistics
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, is_dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
+from programs import Programs, Release
+
 MS = 1e6  # nanoseconds
 RUNS = 3
+TIMES_RELEASED = 1.1  # the goal for every figure
 
 Figure = TypeVar("Figure")
 
@@ -48,18 +52,31 @@ def median(runs: list[Any]) -> Any:
     return statistics.median(runs)
 
 
+def numbers_of(figures: Any, name: str) -> dict[str, float]:
+    """The numbers in nested dataclasses and dictionaries, each named by its path."""
+    fields = vars(figures) if is_dataclass(figures) else figures
+    if not isinstance(fields, dict):
+        return {name: figures}
+    return {path: number for key, value in fields.items() for path, number in numbers_of(value, f"{name}, {key}").items()}
+
+
 @dataclass
 class Bench:
     build: Path
+    programs: Programs
     directory: Path
     quick: bool
     only: str = ""
     page: bool = False  # only the lines of docs/performance.md, at its sizes
     runs: int = RUNS
-    released: Path | None = None  # the `syzygy` of an earlier release
+    released: Release | None = None  # an earlier release to compare with
     raw: dict[str, Any] = field(default_factory=dict)
     lines: list[tuple[str, ...]] = field(default_factory=list)
     headline: str = ""  # a line for the README
+
+    @property
+    def syzygy(self) -> Path:
+        return self.programs.links.syzygy
 
     def program(self, name: str) -> Path:
         program = self.build / "tests/bench" / name
@@ -74,10 +91,29 @@ class Bench:
         """The size of a table."""
         return int(os.environ.get("SYZYGY_BENCH_ROWS", self.times(wanted)))
 
-    def medians(self, name: str, tools: Mapping[str, Callable[[], Figure]]) -> dict[str, Figure]:
-        """Measures each tool `runs` times. --json has every run under `name`."""
-        runs = self.raw[name] = take_turns(tools, self.runs)
-        return {tool: median(figures) for tool, figures in runs.items()}
+    def medians(self, name: str, tools: Mapping[str, Callable[[], Figure]], ours: Iterable[str]) -> dict[str, Figure]:
+        """Measures each tool `runs` times. --json has every run under `name`.
+
+        The tools named in `ours` run Syzygy. Each also takes its turn with the earlier release, and every figure of the two is compared.
+        """
+        twins = {tool: f"{tool} of the earlier release" for tool in ours if self.released and tool in tools}
+        earlier = {twin: partial(self._with_earlier_release, tools[tool]) for tool, twin in twins.items()}
+        runs = self.raw[name] = take_turns({**tools, **earlier}, self.runs)
+        medians = {tool: median(figures) for tool, figures in runs.items()}
+        for tool, twin in twins.items():
+            self._compare_releases(f"against the earlier release: {name}, {tool}", medians[tool], medians[twin])
+        return {tool: medians[tool] for tool in tools}
+
+    def _with_earlier_release(self, measure: Callable[[], Figure]) -> Figure:
+        with self.programs.replaced_by(self.released):
+            return measure()
+
+    def _compare_releases(self, name: str, current: Any, earlier: Any) -> None:
+        """Every figure is a cost, so that less is better."""
+        now = numbers_of(current, name)
+        for path, before in numbers_of(earlier, name).items():
+            if before > 0:
+                self.ratio(path, now[path], before, TIMES_RELEASED)
 
     def ratio(self, what: str, ours: float, theirs: float, limit: float | None = None) -> None:
         if limit is None:

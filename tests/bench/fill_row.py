@@ -7,8 +7,8 @@ trigger, so a last pass finds the rows that the application has moved meanwhile,
 from functools import partial
 
 import orders
-from backfill_row import Figures, available, compare, measure, psql, url_of
-from backfill_shapes import PLAIN, RELEASED, SYZYGY
+from backfill_row import Figures, compare, measure, psql, url_of
+from backfill_shapes import PLAIN, SYZYGY
 from figures import Bench, Failed
 from servers import Postgres
 
@@ -17,19 +17,20 @@ CHANGE = "ALTER TABLE orders ADD COLUMN state text;\nUPDATE orders SET state = '
 
 
 def constant_fill(bench: Bench) -> None:
-    rows, tools = bench.rows(ROWS), available(bench, "constant fill", (PLAIN, SYZYGY, RELEASED))
+    rows = bench.rows(ROWS)
     with Postgres(bench) as postgres:
         orders.load(bench, postgres, rows)
-        results = bench.medians("constant fill", {tool: partial(_run, bench, postgres, tool, rows) for tool in tools})
+        results = bench.medians(
+            "constant fill", {tool: partial(_run, bench, postgres, tool, rows) for tool in (PLAIN, SYZYGY)}, ours=[SYZYGY]
+        )
     compare(bench, f"a constant fill, {rows:,} rows", results, time_goals={})
 
 
 def _run(bench: Bench, postgres: Postgres, tool: str, rows: int) -> Figures:
     with postgres.copy_of(orders.TEMPLATE) as database:
         plain: list[object] = [postgres.bin / "psql", "-X", "-c", CHANGE, url_of(postgres, database)]
-        command = plain if tool == PLAIN else orders.split(bench, postgres, database, CHANGE, tool=tool)
+        command = plain if tool == PLAIN else orders.split(bench, postgres, database, CHANGE)
         figures = measure(bench, postgres, database, command, rows)
-        # 0.5.0 can skip a row that is being updated.
-        if tool != RELEASED and int(psql(postgres, database, "SELECT count(*) FROM orders WHERE state IS NULL")) != 0:
+        if int(psql(postgres, database, "SELECT count(*) FROM orders WHERE state IS NULL")) != 0:
             raise Failed(f"{tool} left out rows")
     return figures

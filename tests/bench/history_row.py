@@ -52,7 +52,7 @@ def check_out(bench: Bench, name: str) -> Checkout:
 
 def one_new_file(bench: Bench) -> None:
     checkout = check_out(bench, "history-commands")
-    syzygy, file = bench.build / "client/cli/syzygy", Path(checkout.directory, NEW_FILE)
+    syzygy, file = bench.syzygy, Path(checkout.directory, NEW_FILE)
     check: list[str | Path] = [syzygy, "check", "--base", "HEAD"]
 
     def check_unsplit() -> float:
@@ -65,7 +65,7 @@ def one_new_file(bench: Bench) -> None:
         commands["`check` after `split`"] = partial(processor_seconds, check, checkout.root)
     for change in ("a new column",) if bench.page else CHANGES:
         (checkout.root / file).write_text(CHANGES[change])
-        for command, median in bench.medians(f"history commands, {change}, in seconds", commands).items():
+        for command, median in bench.medians(f"history commands, {change}, in seconds", commands, ours=commands).items():
             what = f"{command}, {change} after {len(checkout.migrations):,} files"
             bench.line(what, f"{median:.2f} s", goal=f"< {GOAL_SECONDS} s", met=median < GOAL_SECONDS)
 
@@ -80,7 +80,7 @@ def whole_history(bench: Bench) -> None:
     setup, script, output = (checkout.root / name for name in ("setup.sql", "script.sql", "output"))
     setup.write_text(checkout.project.setup_sql)
     script.write_text("".join(for_psql(one.sql) for one in checkout.migrations))
-    migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", checkout.root / checkout.directory]
+    migrate: list[str | Path] = [bench.syzygy, "migrate", "--local", "--dir", checkout.root / checkout.directory]
 
     def once(name: str) -> float:
         with Postgres(bench) as postgres:  # roles belong to the server
@@ -88,7 +88,8 @@ def whole_history(bench: Bench) -> None:
             timed([*psql, setup], 0, output)
             return timed([*psql, script] if name == "psql" else [*migrate, "--database", postgres.url], 0, output)
 
-    theirs, ours = bench.medians("history database, in seconds", {name: partial(once, name) for name in ("psql", "syzygy")}).values()
+    tools = {name: partial(once, name) for name in ("psql", "syzygy")}
+    theirs, ours = bench.medians("history database, in seconds", tools, ours=["syzygy"]).values()
     bench.line(
         f"a new database from {len(checkout.migrations):,} files; one psql process takes {theirs:.1f} s",
         f"{ours:.1f} s ({ours / theirs:.1f} times)",

@@ -54,7 +54,7 @@ class Shop:
     """A database with the tables, and its migrations."""
 
     def __init__(self, bench: Bench, postgres: Postgres, name: str, rows: int) -> None:
-        self.postgres, self.rows, self.program = postgres, rows, bench.build / "client/cli/syzygy"
+        self.postgres, self.rows, self.program = postgres, rows, bench.syzygy
         self.url = f"{postgres.url.rsplit('/', 1)[0]}/{name}?sslmode=disable"
         self.root = bench.directory / name
         self.migrations = self.root / "migrations"
@@ -149,7 +149,7 @@ def key(bench: Bench) -> None:
 
         Shop(bench, postgres, "shop", rows).create()
         tools = {"online": partial(measure, Shop.split_and_migrate), "plain": partial(measure, Shop.alter)}
-        online, plain = bench.medians("key", tools).values()
+        online, plain = bench.medians("key", tools, ours=["online"]).values()
         if not bench.page:
             idle = measure(lambda _: time.sleep(online.took / 1e9))  # the longest wait grows with the time observed
             bench.wait(f"{name}: no migration", idle.longest_wait, idle.took)

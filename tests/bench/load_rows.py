@@ -137,12 +137,12 @@ def _join(bench: Bench) -> dict[str, float]:
     if done.returncode != 0:
         raise Failed("load_bench failed")
     result = json.loads(done.stdout)
-    return {"per_second": result["joins"] / result["seconds"], "p99": percentile(result["latencies"], 99)}
+    return {"seconds_per_join": result["seconds"] / result["joins"], "p99": percentile(result["latencies"], 99)}
 
 
 def joins(bench: Bench) -> None:
-    result = bench.medians("joins", {"syzygy": lambda: _join(bench)})["syzygy"]
-    rate = result["per_second"]
+    result = bench.medians("joins", {"syzygy": lambda: _join(bench)}, ours=["syzygy"])["syzygy"]
+    rate = 1 / result["seconds_per_join"]
     bench.line(
         "joins of 1,000 targets, acknowledged as durable",
         f"{rate:,.0f} /s",

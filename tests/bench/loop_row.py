@@ -10,7 +10,7 @@ from figures import MS, Bench, Failed, ms
 from servers import Postgres, run
 
 ROWS = 100_000  # SYZYGY_BENCH_ROWS overrides it
-PAGE_ROWS = 20_000
+PAGE_ROWS = 10_000
 # The goals.
 TIME_RATIO = 1.5
 LONGEST_WAIT = 50 * MS
@@ -56,7 +56,7 @@ class LoopFigures:
 def measure(users: Users, is_plain: bool) -> LoopFigures:
     python = django_peer.installed(Path(__file__).resolve().parents[2] / "build")
     host, port, user = users.psql("SELECT host(inet_server_addr()), inet_server_port(), current_user").split("|")
-    migrate = django_peer.project(users.root, "", True, name=users.name, host=host, port=port, user=user)
+    migrate = django_peer.project(users.root, "", users.bench.programs.links.python, name=users.name, host=host, port=port, user=user)
     (users.root / "shop/migrations/0001_tables.py").write_text(TABLE)
     (users.root / "shop/migrations/0002_change.py").write_text(LOOP.format(is_plain=is_plain))
     output: list[str] = []
@@ -75,7 +75,7 @@ def django_loop(bench: Bench) -> None:
     with Postgres(bench) as postgres:
         few, many = Users(bench, postgres, "few", rows // 10).create(), Users(bench, postgres, "many", rows).create()
         loops = {"small_loop": partial(once, few), "plain_loop": partial(once, many, is_plain=True), "locked_loop": partial(once, many)}
-        small, plain, locked = bench.medians("django loop", loops).values()
+        small, plain, locked = bench.medians("django loop", loops, ours=["locked_loop"]).values()
     title, ratio, wait = f"ForEachRow, {rows:,} rows", locked.load.took / plain.load.took, locked.load.longest_wait
     bench.line(
         f"{title}: time",

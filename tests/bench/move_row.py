@@ -56,7 +56,7 @@ def move(bench: Bench) -> None:
                 return _run(bench, postgres, database, name, rows)
 
         orders.load(bench, postgres, rows)
-        results = bench.medians("move", {name: partial(once, name) for name in names})
+        results = bench.medians("move", {name: partial(once, name) for name in names}, ours=[SYZYGY])
     _report(bench, f"euros to cents, {rows:,} rows", results)
 
 

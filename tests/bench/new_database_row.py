@@ -45,13 +45,14 @@ def new_database(bench: Bench, fsync: bool) -> None:
     script.write_text("".join(f"BEGIN;\n{migration(number)}COMMIT;\n" for number in range(FILES)))
     with Postgres(bench, fsync) as postgres:
         psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1"]
-        migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--local", "--dir", directory, "--database"]
+        migrate: list[str | Path] = [bench.syzygy, "migrate", "--local", "--dir", directory, "--database"]
 
         def once(command: list[str | Path]) -> float:
             with postgres.copy_of("template1") as database:
                 return timed([*command, f"{postgres.url.rsplit('/', 1)[0]}/{database}"], 0, output) * 1e9
 
-        theirs, ours = bench.medians(name, {"psql": partial(once, [*psql, "-f", script]), "syzygy": partial(once, migrate)}).values()
+        tools = {"psql": partial(once, [*psql, "-f", script]), "syzygy": partial(once, migrate)}
+        theirs, ours = bench.medians(name, tools, ours=["syzygy"]).values()
         bench.line(
             f"a {name} from {FILES} files; one psql process takes {ms(theirs)}",
             f"{ms(ours)} ({ours / theirs:.2f} times)",
@@ -63,5 +64,5 @@ def new_database(bench: Bench, fsync: bool) -> None:
         timed([*migrate, postgres.url], 0, output)
         with_file: list[str | Path] = ["env", f"XDG_CACHE_HOME={root}", *migrate, postgres.url, "--schema-file", root / "schema.txt"]
         first = timed(with_file, 0, output)
-        unchanged = bench.medians(f"{name}, unchanged", {"syzygy": lambda: timed(with_file, 0, output) * 1e9})["syzygy"]
+        unchanged = bench.medians(f"{name}, unchanged", {"syzygy": lambda: timed(with_file, 0, output) * 1e9}, ours=[])["syzygy"]
     bench.line(f"`migrate --local` with a current schema file; writing that file takes {ms(first * 1e9)}", ms(unchanged))

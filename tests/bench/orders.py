@@ -4,7 +4,6 @@ from pathlib import Path
 
 import pgroll_peer
 from backfill_row import psql, url_of
-from backfill_shapes import RELEASED, SYZYGY
 from figures import Bench
 from servers import Postgres, run
 
@@ -15,25 +14,16 @@ TABLE = "CREATE TABLE orders (id bigint PRIMARY KEY, customer_id bigint, amount 
 def load(bench: Bench, postgres: Postgres, rows: int) -> None:
     """Creates the database TEMPLATE, of which each measurement takes a copy."""
     psql(postgres, "postgres", f"CREATE DATABASE {TEMPLATE}")
-    run(
-        bench.build / "client/cli/syzygy",
-        "migrate",
-        "--local",
-        "--database",
-        url_of(postgres, TEMPLATE),
-        "--dir",
-        _project(bench, TEMPLATE),
-    )
+    run(bench.syzygy, "migrate", "--local", "--database", url_of(postgres, TEMPLATE), "--dir", _project(bench, TEMPLATE))
     psql(postgres, TEMPLATE, f"INSERT INTO orders SELECT n, n % 10000, n FROM generate_series(1, {rows}) n", "VACUUM ANALYZE")
 
 
-def split(bench: Bench, postgres: Postgres, database: str, change: str, *flags: str, tool: str = SYZYGY) -> list[object]:
-    """Returns the command that applies the steps. The earlier release writes and applies its own."""
-    syzygy = bench.released if tool == RELEASED else bench.build / "client/cli/syzygy"
+def split(bench: Bench, postgres: Postgres, database: str, change: str, *flags: str) -> list[object]:
+    """Returns the command that applies the steps."""
     file = _project(bench, database) / "0002_change.sql"
     file.write_text(change)
-    run(syzygy, "split", file, *flags)
-    return [syzygy, "migrate", "--local", "--database", url_of(postgres, database), "--dir", file.parent]
+    run(bench.syzygy, "split", file, *flags)
+    return [bench.syzygy, "migrate", "--local", "--database", url_of(postgres, database), "--dir", file.parent]
 
 
 def with_pgroll(bench: Bench, postgres: Postgres, database: str, operation: str) -> list[object]:

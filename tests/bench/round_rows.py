@@ -42,7 +42,8 @@ def _barrier_percentiles(bench: Bench, parties: int, rounds: int) -> dict[int, d
 
 
 def barrier(bench: Bench, parties: int, rounds: int) -> None:
-    p50, p99 = bench.medians(f"barrier {parties}", {"all": lambda: _barrier_percentiles(bench, parties, rounds)})["all"].values()
+    servers = {"all": lambda: _barrier_percentiles(bench, parties, rounds)}
+    p50, p99 = bench.medians(f"barrier {parties}", servers, ours=servers)["all"].values()
     for kind, what in (("floor", "TCP and one fdatasync"), ("grpc", "gRPC, no store"), ("etcd", "etcd 3.4")):
         if kind in p50:
             bench.line(f"barrier of {parties}: {what}", ms(p50[kind]), ms(p99[kind]))
@@ -60,7 +61,7 @@ def whole_round(bench: Bench, parties: int, rounds: int) -> None:
 
             def command(party: int, n: int = n) -> list[str]:
                 return [
-                    str(bench.build / "client/cli/syzygy"),
+                    str(bench.syzygy),
                     "exec",
                     *("--daemon", daemon.grpc),
                     *("--target", target),

@@ -12,7 +12,7 @@ which takes half an hour for each run, and of "backfill": 'type change.*(psql|Sy
 --page measures the lines of docs/performance.md, at its sizes. The rows of that page, and "history database", print the median of --runs
 runs. The other rows run once.
 
-  SYZYGY_RELEASED=PROGRAM   "backfill", "constant fill" and "type change" also measure this `syzygy` of an earlier release
+  SYZYGY_RELEASED=PROGRAM   those rows also measure this `syzygy` of an earlier release, with the `syzygyd` and `python` beside it
   SYZYGY_BENCH_ROWS=N       the size of the tables
 """
 
@@ -53,6 +53,7 @@ import type_change_row
 import undo_row
 import verify_row
 from figures import RUNS, Bench, Failed
+from programs import Programs, Release
 
 # The rows of docs/performance.md, by section.
 PAGE = (
@@ -166,12 +167,14 @@ def main() -> int:
     if arguments.runs is not None and arguments.runs < 1:
         parser.error("--runs must be at least 1")
     runs = arguments.runs or (1 if arguments.quick else RUNS)
-    released = Path(os.environ["SYZYGY_RELEASED"]).resolve() if os.environ.get("SYZYGY_RELEASED") else None
-    if released and not shutil.which(released):
-        parser.error(f"SYZYGY_RELEASED must name a syzygy program, but {released} is not an executable file")
+    released = Release.collected_in(Path(os.environ["SYZYGY_RELEASED"]).absolute().parent) if os.environ.get("SYZYGY_RELEASED") else None
+    if released and (missing := released.missing()):
+        parser.error(f"{missing[0]} does not exist; keep that release's syzygy, its syzygyd and its client/python in one directory")
     directory = Path(tempfile.mkdtemp(prefix="syzygy-bench-", dir=arguments.directory))
     directory.chmod(0o755)  # PostgreSQL's user walks through it
-    bench = Bench(arguments.build.resolve(), directory / "row", arguments.quick, arguments.only, arguments.page, runs, released)
+    build = arguments.build.resolve()
+    programs = Programs(directory / "programs", Release.built_in(build))
+    bench = Bench(build, programs, directory / "row", arguments.quick, arguments.only, arguments.page, runs, released)
     names = PAGE if arguments.page else tuple(rows_of(bench))
     rows = {name: rows_of(bench)[name] for name in names if re.search(arguments.regex, name)}
     if arguments.list or not rows:

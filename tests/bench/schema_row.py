@@ -50,7 +50,7 @@ def drift(bench: Bench) -> None:
             file.writelines(f"{setting}\n" for setting in settings)
         log = postgres.root / "log"
         postgres.run("pg_ctl", "-D", postgres.root, "-s", "-w", "-l", log, "restart")
-        syzygy: list[str | Path] = [bench.build / "client/cli/syzygy"]
+        syzygy: list[str | Path] = [bench.syzygy]
         project: list[str | Path] = ["--dir", directory, "--database", postgres.url]
 
         def dump() -> Reading:
@@ -71,7 +71,8 @@ def drift(bench: Bench) -> None:
                 (directory / f"{first + 1:05}_tables.sql").write_text(MIGRATION.format(first=first, last=first + TABLES_PER_MIGRATION - 1))
             timed([*syzygy, "migrate", "--local", *project], 0, output)
             timed([postgres.bin / "psql", "-X", "-c", f"ALTER TABLE t{tables - 1} DROP a", postgres.url], 0, output)
-            dumped, compared = bench.medians(f"drift {tables}", {"pg_dump": dump, "syzygy": partial(compare, tables)}).values()
+            tools = {"pg_dump": dump, "syzygy": partial(compare, tables)}
+            dumped, compared = bench.medians(f"drift {tables}", tools, ours=["syzygy"]).values()
             theirs, ours, replay = dumped.seconds, compared.seconds, compared.replay_seconds
             goal = 12 * first_time or 2.0
             bench.line(

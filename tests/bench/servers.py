@@ -88,7 +88,7 @@ class Daemon(Process):
         ports = self.root / "ports"
         self.log = open(self.root / "log", "w")
         super().__init__(
-            bench.build / "daemon/syzygyd",
+            bench.programs.links.syzygyd,
             *("--http", "127.0.0.1:0"),
             *("--grpc", "127.0.0.1:0"),
             *("--store", store or f"sqlite:{self.root}/state"),

@@ -77,7 +77,7 @@ def split_up(bench: Bench, root: Path) -> tuple[list[str], int]:
     root.mkdir()
     (root / "1_type.up.sql").write_text(SPLIT)
     done = subprocess.run(
-        [bench.build / "client/cli/syzygy", "split", root / "1_type.up.sql", "--stage", "post_deploy"],
+        [bench.syzygy, "split", root / "1_type.up.sql", "--stage", "post_deploy"],
         env=environment(),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -128,7 +128,7 @@ def stall(bench: Bench) -> None:
                 *django_peer.project(
                     directory / "project",
                     operation,
-                    with_client,
+                    bench.programs.links.python if with_client else None,
                     name=database,
                     host=at.hostname or "",
                     port=str(at.port or ""),
@@ -165,7 +165,7 @@ def stall(bench: Bench) -> None:
             ),
             "django-pg-zero-downtime-migrations": lambda database, files, what: run_django(database, files[0].parent, stalls[what][1]),
             "**Syzygy**": lambda database, files, _: [
-                bench.build / "client/cli/syzygy",
+                bench.syzygy,
                 "migrate",
                 *("--daemon", daemon.grpc),
                 *("--target", database),
@@ -234,9 +234,8 @@ def stall(bench: Bench) -> None:
                 if bench.quick and what not in ("nothing", "a column"):
                     continue
                 errors: dict[str, list[str]] = {tool: [] for tool in commands if is_measured(tool, what, beside)}
-                results = bench.medians(
-                    f"stall, {what}{beside}", {tool: partial(once, tool, what, report, errors[tool]) for tool in errors}
-                )
+                measurements = {tool: partial(once, tool, what, report, errors[tool]) for tool in errors}
+                results = bench.medians(f"stall, {what}{beside}", measurements, ours=["**Syzygy**", CLIENT])
                 for tool, seen in results.items():
                     if seen is None:
                         bench.line(f"{what}{beside}: {tool}", f"fails in {len(errors[tool])} of {bench.runs} runs", errors[tool][0])

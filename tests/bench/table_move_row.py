@@ -44,8 +44,9 @@ def table_move(bench: Bench) -> None:
             return figures
 
         orders.load(bench, postgres, rows)
-        plain, ours = bench.medians("table move", {tool: partial(without_load, tool) for tool in (PLAIN, SYZYGY)}).values()
-        loaded = bench.medians("table move under load", {SYZYGY: under_load})[SYZYGY]
+        tools = {tool: partial(without_load, tool) for tool in (PLAIN, SYZYGY)}
+        plain, ours = bench.medians("table move", tools, ours=[SYZYGY]).values()
+        loaded = bench.medians("table move under load", {SYZYGY: under_load}, ours=[SYZYGY])[SYZYGY]
     name, ratio, longest = f"a move to another table, {rows:,} rows", ours.seconds / plain.seconds, loaded.longest_wait
     times = (f"{ours.seconds:.1f} s ({ratio:.1f} times)", f"{PLAIN}: {plain.seconds:.1f} s")
     bench.line(f"{name}: the server's processor time", *times, f"≤ {GOAL_TIMES} times", ratio <= GOAL_TIMES)

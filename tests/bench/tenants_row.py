@@ -71,8 +71,6 @@ class Schemas:
     def __init__(self, root: Path, postgres: Postgres, count: int) -> None:
         self.root, self.postgres = root, postgres
         self.names = [f"tenant{number}" for number in range(count)]
-        # server_seconds() would count the processor time of autovacuum's workers as that of the tool being measured.
-        postgres.administer("ALTER SYSTEM SET autovacuum = off", "SELECT pg_reload_conf()")
         self.sql("CREATE TABLE customers (id serial, schema_name text);")
         self.sql("".join(f"CREATE SCHEMA {name};" for name in ("template", *self.names)))
         self.list_tenants()
@@ -89,7 +87,7 @@ class Schemas:
         self.sql("INSERT INTO customers (schema_name) SELECT nspname FROM pg_namespace WHERE nspname LIKE 'tenant%'")
 
     def server_seconds(self) -> float:
-        """Of the sessions that have ended. The postmaster gets a session's time when it collects the process."""
+        """The time of the sessions and autovacuum workers that have ended. The postmaster gets it when it collects a process."""
         pid = (self.postgres.root / "postmaster.pid").read_text().split()[0]
         until(
             lambda: not any("bench" in line or "defunct" in line for line in run("ps", "-o", "args=", "--ppid", pid).splitlines()),
@@ -132,7 +130,7 @@ def create_tables(bench: Bench, daemon: Daemon, schemas: Schemas) -> list[str | 
     settings = f'target = "shop"\ndaemon = "{daemon.grpc}"\ndir = "sql"\nregions = ["eu"]\n'
     schemas.write("syzygy.toml", settings + 'tenants = "SELECT schema_name FROM public.customers ORDER BY id"\n')
     schemas.write("sql/0001_tables.sql", "".join(f"CREATE TABLE shop_t{n} (id int PRIMARY KEY, amount int);\n" for n in range(TABLES)))
-    migrate: list[str | Path] = [bench.build / "client/cli/syzygy", "migrate", "--pre-deploy", "--region", "eu", "--timeout", "1h"]
+    migrate: list[str | Path] = [bench.syzygy, "migrate", "--pre-deploy", "--region", "eu", "--timeout", "1h"]
     migrate += ["--database", f"{schemas.postgres.url}?search_path=template"]
     schemas.seconds(migrate)
     schemas.sql("".join(DJANGO_HISTORY.format(name) for name in schemas.names))
@@ -186,7 +184,7 @@ def tenants(bench: Bench) -> None:
             tools = {"syzygy": with_syzygy(schemas, migrate)}
             if count == few or not bench.page:
                 tools["django"] = with_django(schemas)
-            costs = bench.medians(f"tenants {count}", tools)
+            costs = bench.medians(f"tenants {count}", tools, ours=["syzygy"])
             change[count], connections[count] = costs["syzygy"].change, schemas.connections(migrate)
         report(bench, count, costs["syzygy"], costs.get("django"))
     bench.ratio(f"a tenant among {many:,}, compared with one among {few}", change[many], change[few], GROWTH_MAX)

@@ -8,7 +8,7 @@ from functools import partial
 
 import orders
 from backfill_row import Figures, available, compare, complete_pgroll, measure, psql, url_of
-from backfill_shapes import NOTHING, PGROLL, PLAIN, RELEASED, SYZYGY
+from backfill_shapes import NOTHING, PGROLL, PLAIN, SYZYGY
 from figures import MS, Bench, Failed
 from servers import Postgres
 
@@ -20,10 +20,10 @@ CHANGE = "ALTER TABLE orders ALTER COLUMN amount TYPE bigint;\n"
 
 
 def type_change(bench: Bench) -> None:
-    rows, tools = bench.rows(ROWS), available(bench, "type change", (NOTHING, PLAIN, SYZYGY, RELEASED, PGROLL))
+    rows, tools = bench.rows(ROWS), available(bench, "type change", (NOTHING, PLAIN, SYZYGY, PGROLL))
     with Postgres(bench) as postgres:
         orders.load(bench, postgres, rows)
-        results = bench.medians("type change", {tool: partial(_run, bench, postgres, tool, rows) for tool in tools})
+        results = bench.medians("type change", {tool: partial(_run, bench, postgres, tool, rows) for tool in tools}, ours=[SYZYGY])
     compare(bench, f"integer to bigint, {rows:,} rows", results, {PGROLL: SHARE_OF_PGROLL}, LONGEST_WAIT)
 
 
@@ -47,4 +47,4 @@ def _prepare(bench: Bench, postgres: Postgres, database: str, tool: str) -> list
         return [postgres.bin / "psql", "-X", "-c", CHANGE, url_of(postgres, database)]
     if tool == PGROLL:
         return orders.with_pgroll(bench, postgres, database, "a wider integer")
-    return orders.split(bench, postgres, database, CHANGE, tool=tool)
+    return orders.split(bench, postgres, database, CHANGE)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from drop_row import ROWS, DropFigures, Users
+from drop_row import PAGE_ROWS, ROWS, DropFigures, Users
 from figures import MS, Bench, Failed, ms
 from servers import Postgres, Process
 
@@ -85,8 +85,9 @@ def _report(bench: Bench, name: str, figures: UndoFigures, has_goals: bool = Tru
 
 def undo(bench: Bench) -> None:
     with Postgres(bench) as postgres:
-        template = Users(bench, postgres, "users", bench.rows(ROWS)).create()
-        plain, kept = bench.medians("undo", {"plain": partial(_overwrite, template), "kept": partial(_keep_and_restore, template)}).values()
+        template = Users(bench, postgres, "users", bench.rows(PAGE_ROWS if bench.page else ROWS)).create()
+        tools = {"plain": partial(_overwrite, template), "kept": partial(_keep_and_restore, template)}
+        plain, kept = bench.medians("undo", tools, ours=tools).values()
         name = f"undo, {template.rows:,} rows"
         _report(bench, f"{name}: backfill without keeping", plain["backfill"], has_goals=False)
         _report(bench, f"{name}: **backfill with keep_changed**", kept["backfill"])

@@ -76,7 +76,7 @@ def verify(bench: Bench) -> None:
             workload.write_text(json.dumps({"syzygy_workload": 1, "applied": ["0001"], "statements": entries}))
             flags = ("--dir", root / "migrations", "--workload", workload, "--scratch", as_superuser(postgres.url), "--output", "json")
             theirs = timed(psql, 0, output)
-            ours = timed([bench.build / "client/cli/syzygy", "verify", *flags], 1, output)
+            ours = timed([bench.syzygy, "verify", *flags], 1, output)
             report = json.loads(output.read_text())
             if report["checked"] != len(texts):
                 raise Failed(f"only {report['checked']} of {len(texts)} statements were checked")
