@@ -6,6 +6,7 @@ import textwrap
 import unittest
 import uuid
 from pathlib import Path
+from unittest import mock
 
 from django.db import migrations as m
 from django.db import models as f
@@ -14,7 +15,9 @@ from django.test import override_settings
 from .test_stage_losses import POST, PRE, REMOVE, SCRATCH, asked, copy, create
 
 # isort: split
+from syzygy_client.analysis.steps.step import Kind, Step
 from syzygy_client.database.rows.loop import next_size
+from syzygy_client.judging.missed_writes import _Migration
 from syzygy_client.operations import ForEachRow
 
 HEAD = """
@@ -170,6 +173,33 @@ class SqlTest(FillTest):
             "SELECT convert_all()",
             TRIGGER.format("NEW.scratch := NEW.grams") + "UPDATE crates SET grams = abs(grams)",
         )
+
+    def test_a_whole_row_is_no_constant(self):
+        self.check(
+            ["missed-writes"],
+            "UPDATE crates SET scratch = hashtext(crates::text)",
+            'UPDATE public."crates" SET scratch = weigh("crates".*)',
+            "UPDATE crates AS c SET scratch = weigh(c)",
+        )
+        self.check(
+            [], "UPDATE crates SET scratch = 1 WHERE crates.scratch IS NULL", 'UPDATE crates c SET scratch = 1 WHERE "c"."scratch" = 0'
+        )
+
+    def check_with_repeat(self, expected, fill, *repeats):
+        """Each of `repeats` is the only post-deploy step of the fill's migration."""
+        for sql in repeats:
+            with (
+                self.subTest(sql),
+                mock.patch.object(_Migration, "_steps_of", return_value=[Step(Kind.TRANSACTION, "", sql, deferred=True)]),
+            ):
+                self.check(expected, fill)
+
+    def test_only_a_constant_for_the_same_nulls_is_repeated_safely(self):
+        fill = "UPDATE crates SET grams = 0 WHERE grams IS NULL"
+        self.check_with_repeat([], fill, fill, 'UPDATE "crates" SET "grams" = 0 WHERE ("grams" IS NULL);')
+        self.check_with_repeat(["missed-writes"], fill, fill.replace("crates", "crates_archive"), "UPDATE crates SET grams = abs(grams)")
+        of_row = fill.replace("0", "weigh(crates)")
+        self.check_with_repeat(["missed-writes"], of_row, of_row)
 
     def test_other_sql(self):
         self.check(

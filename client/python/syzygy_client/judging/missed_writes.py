@@ -24,6 +24,8 @@ _ANSWERED = re.compile(rf"--\s*syzygy:ignore(?:-file)?\b.*\b(?:{'|'.join(SQL_RUL
 _TEMPORARY = re.compile(rf"(?i)\bCREATE\s+TEMP\w*\s+TABLE\s+{NAME}")
 _TRIGGER = re.compile(rf"(?i)\bCREATE (?:OR REPLACE |CONSTRAINT )?TRIGGER [^;]*? ON {NAME}")
 _FUNCTION = re.compile(r"(?is)\bRETURNS\s+trigger\b.*?(?:(\$\w*\$).*?\1|'(?:[^']|'')*')")
+_UPDATE = re.compile(rf'(?i)UPDATE (?:ONLY )?{NAME} (?:(?:AS )?(?P<alias>"?\w+"?) )?(?P<clauses>SET .*)')
+_WORD_WITHOUT_COLUMN = re.compile(r'\b\w+\b(?!"?\.["\w])')
 _NULL_FILL = re.compile(rf'(?i)UPDATE {NAME} SET "?(?P<column>\w+)"? ?=(?P<value>.*) WHERE "?(?P=column)"? IS NULL')
 _ROW_ASSIGNMENT = re.compile(r'(?i)\bNEW\."?(\w+)"?\s*:?=|\bINTO\s+NEW\."?(\w+)')
 
@@ -118,7 +120,7 @@ class _Migration:
         statement = " ".join(statements(text))
         found = re.match(rf"(?i)UPDATE (?:ONLY )?{NAME}(?!.*\b(?:SELECT|FROM)\b)(.*)", statement)
         table = next((table for table in self._old if found and table.name == plain(found[1])), None)
-        if found is None or table is None:
+        if found is None or table is None or self._reads_whole_row(statement, table):
             return False
         columns = self._columns_of(table)
         new = {name for column in columns if self._release.has(column.added) for name in column.names}
@@ -133,13 +135,21 @@ class _Migration:
         """
         found = _NULL_FILL.fullmatch(" ".join(statements(text)))
         table = next((table for table in self._old if found and table.name == plain(found[1])), None)
-        if found is None or table is None:
+        if found is None or table is None or self._reads_whole_row(found[0], table):
             return False
         columns = {name for column in self._columns_of(table) for name in column.names}
         if not {"select", "from", *columns}.isdisjoint(re.findall(r"\w+", found["value"].lower())):
             return False
-        repeats = (step.sql for step in self._steps_of(self._key) if step.deferred and table.name in step.sql)
-        return any(found["column"].lower() in assigned_by(sql) for sql in repeats)
+        later = (statement for step in self._steps_of(self._key) if step.deferred for statement in statements(step.sql))
+        return any(_fills_nulls(statement, table.name, found["column"].lower()) for statement in later)
+
+    def _reads_whole_row(self, statement: str, table: Stored) -> bool:
+        """As in to_jsonb(orders), which names no column. If a column has the table's name, the server takes the column."""
+        update = _UPDATE.match(statement)
+        if update is None:
+            return False
+        row_names = {table.name, plain(update["alias"] or "")} - table.columns.keys()
+        return not row_names.isdisjoint(_WORD_WITHOUT_COLUMN.findall(update["clauses"].lower()))
 
     def _columns_of(self, table: Stored) -> List[Stored]:
         return [*table.columns.values(), *(one.stored for one in self._history.drops if one.stored.parent is table)]
@@ -171,6 +181,13 @@ class _Migration:
 
     def _shown(self, name: str) -> str:
         return next((".".join(table.model) for table in self._tables if table.name == name and table.model), name)
+
+
+def _fills_nulls(statement: str, table: str, column: str) -> bool:
+    update = _UPDATE.match(statement)
+    if update is None or plain(update[1]) != table:
+        return False
+    return column in assigned_by(statement) and bool(re.search(rf'(?i)\b{column}"? IS NULL\b', statement))
 
 
 def _labels(tables: List[Stored]) -> Set[Label]:
