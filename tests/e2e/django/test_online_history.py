@@ -75,6 +75,16 @@ class HistoryTest(OnlineTest):
         self.assertEqual(self.columns(), ["remark", "size"])
         self.assert_nothing_is_left()
 
+    def test_post_deploy_steps_need_a_migration_that_runs_them(self) -> None:
+        self.converted(RENAME)
+        for path in self.directory.glob("000[23]*.py"):
+            path.write_text(re.sub(r".*(?:finishes|finished_by) = .*\n", "", path.read_text()))
+        self.assertIn("manage.py syzygysplit shop.0002_change", self.manage("migrate", code=65))
+        self.assertEqual(self.columns(), ["note"])
+        self.manage("syzygysplit", "shop.0002_change")
+        self.manage("migrate")
+        self.assertEqual(self.columns(), ["remark"])
+
     def test_a_squash_can_end_before_the_finishing_migration(self) -> None:
         self.converted(RENAME)
         self.manage("migrate", "--pre-deploy")

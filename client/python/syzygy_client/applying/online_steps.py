@@ -10,6 +10,7 @@ from ..base.patching import replaced
 from ..online.in_tests import tests_steps
 from ..online.migration import Online, verify
 from ..online.position import ALL_DONE
+from ..online.steps_file import StepsError, load
 from .executor import DjangoPlan
 from .unfinished_steps import Unfinished, key_of, replaced_by
 
@@ -41,6 +42,7 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants
             migration.atomic = not migration.resumable
             if verifies and migration.resumable:
                 verify(migration)
+                _require_finishing(migration)
 
         def _is_implied(self, migration: Any) -> bool:
             """Whether it only finishes a migration that this database has applied as written."""
@@ -76,6 +78,17 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants
             return super().unapply_migration(state, migration, fake=fake)
 
     return WithOnlineSteps
+
+
+def _require_finishing(migration: Online) -> None:
+    """The checksums do not cover finished_by. Without it, the migration would be recorded, and its post-deploy steps would never run."""
+    if migration.finished_by or migration.is_first_deployment or not migration.steps:
+        return
+    if any(step.deferred for step in load(migration).steps):
+        raise StepsError(
+            f"{migration} has post-deploy steps, but no finished_by that names the migration to run them; nothing was applied\n"
+            f"hint: Restore that line. If you have removed it to write the steps again, run: manage.py syzygysplit {migration}"
+        )
 
 
 def _ending_positions(record: Callable[..., None], migration: Online, connection: Any) -> Callable[..., None]:

@@ -160,7 +160,10 @@ class Conversion:
         if planned.is_deferred and not enabled():
             raise Refused(f"its steps belong to both stages. Set {ENABLED} = True")
         if self._finished_by and not planned.is_deferred:
-            raise Refused(f"it no longer needs {self._finished_by}. Remove finished_by here, and finishes there")
+            raise Refused(
+                f"it no longer needs {self._finished_by}. If neither migration is deployed, remove finished_by here and finishes there, "
+                "and rerun this command"
+            )
         return planned
 
     def _verdicts(self, state: ProjectState) -> Iterator[Tuple[Any, List[Verdict]]]:
