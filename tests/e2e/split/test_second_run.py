@@ -10,12 +10,14 @@ PRICES = """
 CREATE TABLE prices (id int PRIMARY KEY, product int, cents int, is_old bool NOT NULL DEFAULT false, turn int NOT NULL DEFAULT 0,
                      gross int GENERATED ALWAYS AS (cents * 2) STORED, parent int REFERENCES prices ON DELETE SET NULL);
 CREATE TABLE offers (id int PRIMARY KEY, price_id int REFERENCES prices ON DELETE CASCADE);
+CREATE TABLE links (price_id int REFERENCES prices ON DELETE CASCADE, earlier int REFERENCES prices ON DELETE SET NULL);
 CREATE VIEW newest AS SELECT max(id) AS id FROM prices GROUP BY product;
 CREATE FUNCTION last_price() RETURNS int LANGUAGE sql STABLE AS 'SELECT max(id) FROM prices';
 CREATE FUNCTION take_turn() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.turn := 1; RETURN NEW; END';
 CREATE TRIGGER take_turn BEFORE UPDATE ON prices FOR EACH ROW EXECUTE FUNCTION take_turn();
 INSERT INTO prices (id, product, cents, parent) SELECT n, n % 3, n * 10, nullif(n - 1, 0) FROM generate_series(1, 12) AS n;
 INSERT INTO offers SELECT n, n FROM generate_series(1, 6) AS n;
+INSERT INTO links SELECT n, nullif(n - 1, 0) FROM generate_series(1, 12) AS n;
 """
 RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
 SAFE = (
@@ -30,6 +32,7 @@ SAFE = (
     f"WITH r AS ({RANKED}) DELETE FROM prices USING r WHERE prices.id = r.id AND n > 1",
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id = prices.id)",
     "DELETE FROM prices WHERE id NOT IN (SELECT price_id FROM offers)",
+    "DELETE FROM prices WHERE id IN (SELECT earlier FROM links WHERE earlier IS NOT NULL AND earlier < 3)",
     "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
     "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
 )
@@ -44,11 +47,14 @@ UNSAFE = (
     "DELETE FROM prices a USING prices b LEFT JOIN prices c ON c.id = b.id + 1 WHERE a.id = b.id AND c.id IS NULL",
     f"WITH r AS ({RANKED}) DELETE FROM prices USING r WHERE prices.id = r.id AND n = 1",
     "DELETE FROM prices WHERE id IN (SELECT id FROM newest)",
+    "DELETE FROM prices USING generate_series(1, 12) g (id) WHERE g.id = prices.id + 1"
+    " AND NOT EXISTS (SELECT FROM offers WHERE price_id = g.id)",
     "DELETE FROM prices WHERE id = last_price()",
     "DELETE FROM prices WHERE id = (SELECT max(price_id) FROM offers)",
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id > prices.id)",
     "DELETE FROM prices WHERE id + 1 NOT IN (SELECT price_id FROM offers)",
     "DELETE FROM prices WHERE parent IS NULL",
+    "DELETE FROM prices WHERE id IN (SELECT price_id FROM links WHERE earlier IS NULL)",
     "UPDATE prices SET is_old = true WHERE id IN (SELECT min(id) FROM prices WHERE NOT is_old GROUP BY product)",
     "UPDATE prices a SET is_old = true FROM prices b WHERE b.id = a.parent AND (b.is_old OR b.id = 1)",
     "UPDATE prices SET cents = 0 WHERE id IN (SELECT id FROM prices ORDER BY turn, id LIMIT 2)",
@@ -75,6 +81,13 @@ class SecondRun(StepsTest):
                 self.ends(
                     0 if statement in SAFE else 65, answered, "runs before the deployment and again" if statement in SAFE else "second run"
                 )
+
+    def test_a_delete_that_reads_its_cascade_runs_whole(self):
+        project = self.started(base=PRICES.replace(" REFERENCES prices ON DELETE SET NULL);", ");"))
+        childless = "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id = prices.id);\n"
+        self.ends(0, self.split(project, childless, "--stage", "both"), "cannot run in batches: it also uses offers")
+        self.deploy(project)
+        self.assertEqual(project.sql("SELECT count(*), max(id) FROM prices"), [(6, 6)])
 
     def test_check_offers_it_only_then(self):
         project = self.started(base=PRICES)

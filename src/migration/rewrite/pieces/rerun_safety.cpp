@@ -30,13 +30,16 @@ struct FirstRun {
 void add_cascades(const ObjectName& parent, const Action& change, const Schema& schema, FirstRun& run) {
   for (const auto& [child, key] : schema.foreign_keys_to(parent)) {
     if (key->on_delete.empty()) continue;
-    if (same_object(child->name, change.object) && key->on_delete != "CASCADE")
+    const bool keeps_child = key->on_delete != "CASCADE";
+    if (keeps_child && (same_object(child->name, change.object) || key->on_delete != "SET NULL"))
       run.derived_columns.insert(key->columns.begin(), key->columns.end());
     const std::vector<std::string>& referenced = key->definition.target_columns;
     const bool is_only_reference = same_object(parent, change.object) && key->columns.size() == 1 &&
                                    referenced.size() == 1 && !run.cascades.contains(child->name.name);
-    run.cascades[child->name.name] =
-        is_only_reference ? CascadingReference{key->columns.front(), referenced.front()} : CascadingReference{};
+    CascadingReference& reference = run.cascades[child->name.name];
+    reference.column = is_only_reference ? key->columns.front() : "";
+    reference.referenced = is_only_reference ? referenced.front() : "";
+    if (keeps_child) reference.cleared.insert(key->columns.begin(), key->columns.end());
     if (run.tables.insert(child->name.name).second) add_cascades(child->name, change, schema, run);
   }
 }

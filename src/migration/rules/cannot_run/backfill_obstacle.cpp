@@ -26,11 +26,20 @@ void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts
   }
 }
 
+// The tables in which a DELETE from `parent` removes or changes rows.
+void add_delete_cascades(const Schema& schema, const ObjectName& parent, BatchedTable& facts) {
+  for (const auto& [child, key] : schema.foreign_keys_to(parent)) {
+    if (key->on_delete.empty()) continue;
+    if (facts.cascades_to.insert(child->name.name).second) add_delete_cascades(schema, child->name, facts);
+  }
+}
+
 BatchedTable batched_table(const BatchCandidate& candidate) {
   const ObjectName& name = candidate.table;
   BatchedTable facts;
   if (candidate.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
   if (const KnownTable* table = candidate.schema.find_table(name)) add_keys(candidate.schema, *table, facts);
+  if (candidate.statement.deletes) add_delete_cascades(candidate.schema, name, facts);
   for (const KnownTrigger* trigger : candidate.triggers.of(name)) {
     const op::CreateTrigger& events = trigger->definition;
     const bool fires = candidate.statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();

@@ -85,6 +85,7 @@ class DeleteJudge {
       : deletion_(deletion), table_(view(child(deletion, "relation"), "relname")), cascades_(cascades) {}
 
   bool is_settled() && {
+    if (may_match_cleared_column()) return false;
     for (const JsonValue& item : list(child(deletion_, "withClause"), "ctes")) {
       const JsonValue& with = child(item, "CommonTableExpr");
       if (!reads_deleted_rows(with)) continue;
@@ -105,6 +106,30 @@ class DeleteJudge {
       const std::string name = postgres::text(range, "relname");
       return name == table_ || cascades_.contains(name) || with_queries_.contains(name);
     });
+  }
+
+  // ON DELETE SET NULL keeps a child, which may then match, as in WHERE invited_by IS NULL. That NULL is harmless as an
+  // operand, as a plain result, and in IS NOT NULL.
+  [[nodiscard]] bool may_match_cleared_column() const {
+    std::set<std::string> cleared;
+    deletion_.walk([&](std::string_view key, const JsonValue& node) {
+      const auto table = key == "RangeVar" ? cascades_.find(postgres::text(node, "relname")) : cascades_.end();
+      if (table != cascades_.end()) cleared.insert(table->second.cleared.begin(), table->second.cleared.end());
+      return true;
+    });
+    const auto uses_in = [&](const JsonValue& node, std::string_view key) {
+      return static_cast<int>(cleared.contains(column_in(child(node, key))));
+    };
+    int other_uses = 0;
+    deletion_.walk([&](std::string_view key, const JsonValue& node) {
+      if (key == "ColumnRef" && cleared.contains(name_in(node).name)) ++other_uses;
+      if (key == "A_Expr" && view(node, "kind") == "AEXPR_OP")
+        other_uses -= uses_in(node, "lexpr") + uses_in(node, "rexpr");
+      if (key == "ResTarget" && !node.contains("name")) other_uses -= uses_in(node, "val");
+      if (key == "NullTest" && view(node, "nulltesttype") == "IS_NOT_NULL") other_uses -= uses_in(node, "arg");
+      return true;
+    });
+    return other_uses > 0;
   }
 
   [[nodiscard]] bool uses_rank(const JsonValue& tree) const {
@@ -184,6 +209,16 @@ class DeleteJudge {
            (sign == ">" || sign == ">=" || is_not_first);
   }
 
+  // Another table of the statement may have a column of the same name, such as id.
+  [[nodiscard]] bool is_column_of(const JsonValue& expression, std::string_view table, std::string_view column) const {
+    const ColumnName found = name_in(child(without_casts(expression), "ColumnRef"));
+    const auto is_its_source = [&](const JsonValue& range) {
+      return view(range, "relname") == table && alias_of(range) == found.qualifier;
+    };
+    return found.name == column && (found.qualifier.empty() || is_its_source(child(deletion_, "relation")) ||
+                                    has_node(deletion_, "RangeVar", is_its_source));
+  }
+
   // NOT EXISTS or NOT IN, on the children of the row itself. A cascade removes only the children of deleted rows.
   [[nodiscard]] bool finds_orphans(const JsonValue& link) const {
     const JsonValue& query = query_of(link, "subselect");
@@ -195,7 +230,8 @@ class DeleteJudge {
     const auto any_call = [](const JsonValue&) { return true; };
     if (query.contains("limitCount") || has_node(results, "FuncCall", any_call)) return false;
     const auto is_key = [&](const JsonValue& of_child, const JsonValue& of_parent) {
-      return column_in(of_child) == reference->second.column && column_in(of_parent) == reference->second.referenced;
+      return is_column_of(of_child, reference->first, reference->second.column) &&
+             is_column_of(of_parent, table_, reference->second.referenced);
     };
     if (view(link, "subLinkType") == "ANY_SUBLINK") {
       return results.size() == 1 && !link.contains("operName") &&

@@ -12,7 +12,8 @@ namespace syzygy::migration {
 
 struct CascadingReference {
   std::string column;
-  std::string referenced;  // the column of the parent
+  std::string referenced;              // the column of the parent
+  std::set<std::string> cleared = {};  // by ON DELETE SET NULL, in any key of the table
 };
 
 // The statement's own table loses the rows that match. Each entry of `cascades` is a table that loses rows with it, and
