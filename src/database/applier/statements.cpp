@@ -79,6 +79,11 @@ bool sets_lock_timeout(const migration::PlannedStep& step, std::size_t index) {
 
 bool is_lock(const migration::PlannedStep& step, std::size_t index) { return begins_with(step, index, "LOCK"); }
 
+bool only_adds_columns(const migration::PlannedStep& step, std::size_t index) {
+  const auto actions = actions_of(step, index);
+  return !actions.empty() && std::ranges::all_of(actions, &migration::Action::is<migration::op::AddColumn>);
+}
+
 bool does_work(const migration::PlannedStep& step, std::size_t index) {
   return std::ranges::any_of(actions_of(step, index), [](const migration::Action& action) {
     return !action.is<migration::op::Session, migration::op::Savepoint, migration::op::Begin, migration::op::Commit>();

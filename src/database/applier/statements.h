@@ -23,6 +23,7 @@ bool sets_transaction(const migration::PlannedStep& step, std::size_t index);
 
 bool sets_lock_timeout(const migration::PlannedStep& step, std::size_t index);
 bool is_lock(const migration::PlannedStep& step, std::size_t index);
+bool only_adds_columns(const migration::PlannedStep& step, std::size_t index);
 // False for SET, LOCK, transaction control and other statements that take no snapshot.
 bool does_work(const migration::PlannedStep& step, std::size_t index);
 // It sets client_encoding or standard_conforming_strings, which decide how later statements are parsed.

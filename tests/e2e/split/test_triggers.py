@@ -100,3 +100,11 @@ class GuardLockTest(SplitFilesTest):
             locks = session.execute("SELECT mode FROM pg_locks WHERE relation = 'items'::regclass").fetchall()
         self.assertEqual(locks, [])
         self.assertEqual(self.columns(), ["code text", "id integer NOT NULL", "qty integer"])
+
+    def test_they_are_also_searched_before_the_new_column_of_a_fill_is_added(self):
+        self.split(FILL)
+        self.execute("CREATE FUNCTION archive() RETURNS void LANGUAGE plpgsql AS 'BEGIN INSERT INTO old SELECT * FROM items; END'")
+        self.execute("ALTER TABLE items ADD COLUMN label text")  # so that the error shows which of the two comes first
+        self.assertIn("function archive uses the table's columns by position", self.migrate(code=STEP_FAILED))
+        self.execute("DROP FUNCTION archive()")
+        self.assertIn('column "label" of relation "items" already exists', self.migrate(code=STEP_FAILED))

@@ -14,17 +14,39 @@ namespace {
 
 constexpr std::size_t kAnnouncementsMax = 200;  // per transaction: each costs the server a little time under the lock
 
+struct StatementRange {
+  std::size_t first;
+  std::size_t end;
+};
+
+// The blocks of split that can be prepared before the statement `next`. Any other statement may change what a later
+// swap has to read. A guard may pass the ADD COLUMN of a move or a fill, which would otherwise hold its lock meanwhile.
+StatementRange preparable_blocks(const migration::PlannedStep& step, std::size_t next, std::size_t end) {
+  const bool is_block = migration::is_preparable_swap(step.statements[next].text);
+  const auto is_preparable = is_block ? migration::is_preparable_swap : migration::is_preparable_guard;
+  std::size_t first = next;
+  while (!is_block && first < end && only_adds_columns(step, first)) ++first;
+  std::size_t after = first;
+  while (after < end && is_preparable(step.statements[after].text)) ++after;
+  return {first, after};
+}
+
 }  // namespace
 
 db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t end, LockWaiter& waiter,
                                                  const db::RunOptions& waits) {
   const bool other_syntax = changes_syntax(step_);
   const std::size_t every = (end - from) / kAnnouncementsMax + 1;
+  std::size_t unprepared = db_.split_support() != nullptr ? from : end;
   for (std::size_t i = from; i < end; ++i) {
     if (step_.step.atomic && sets_transaction(step_, i) && i < prelude_end(step_)) continue;
     const bool announce = i > from && (i - from) % every == 0 && does_work(step_, i);
     auto done = guard_rows(i);
-    if (done && is_swap(i) && (i == from || !is_swap(i - 1))) done = prepare_swaps(i, end, waits);
+    if (done && i >= unprepared) {
+      const StatementRange blocks = preparable_blocks(step_, i, end);
+      unprepared = blocks.end;
+      done = prepare_blocks(blocks.first, blocks.end, waits);
+    }
     if (done) done = waiter.take_locks(i);
     if (done) done = db_.submit({step_.statements[i].sql(), i, announce}, waits);
     if (done && db_.counting() != nullptr && does_work(step_, i)) db_.counting()->note_locks();
@@ -38,16 +60,11 @@ db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t e
   return end_row_guard();
 }
 
-bool StatementSender::is_swap(std::size_t index) const {
-  return db_.split_support() != nullptr && migration::is_preparable_swap(step_.statements[index].text);
-}
-
-// Any other statement may change what a later swap has to read.
-db::Sql<void> StatementSender::prepare_swaps(std::size_t first, std::size_t end, const db::RunOptions& waits) {
+db::Sql<void> StatementSender::prepare_blocks(std::size_t first, std::size_t end, const db::RunOptions& waits) {
+  if (first == end) return {};
   const std::string set = "set local " + std::string(migration::kPrepareSwapSetting);
   auto done = db_.write({set + " = 'on'"});
-  for (std::size_t i = first; done && i < end && is_swap(i); ++i)
-    done = db_.submit({step_.statements[i].sql(), i}, waits);
+  for (std::size_t i = first; done && i < end; ++i) done = db_.submit({step_.statements[i].sql(), i}, waits);
   return done ? db_.write({set + " = 'off'"}) : done;
 }
 

@@ -22,9 +22,8 @@ class StatementSender {
   db::Sql<void> end_row_guard();
 
  private:
-  // Lets the swaps from `first` on read the catalog, before any of them holds an exclusive lock.
-  db::Sql<void> prepare_swaps(std::size_t first, std::size_t end, const db::RunOptions& waits);
-  [[nodiscard]] bool is_swap(std::size_t index) const;
+  // Lets those blocks of split read the catalog, before the table is locked exclusively.
+  db::Sql<void> prepare_blocks(std::size_t first, std::size_t end, const db::RunOptions& waits);
 
   StepRunner& runner_;
   const migration::PlannedStep& step_ = runner_.context().step;

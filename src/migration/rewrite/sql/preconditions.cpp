@@ -283,6 +283,7 @@ Queries table_queries(const Preconditions& preconditions, const Tolerated& toler
 std::string before_the_lock(const Preconditions& preconditions, const std::string& guard) {
   constexpr std::size_t kHashDigits = 12;
   const std::string subject = preconditions.table_sql + '\n' + preconditions.helper;
+  const std::string passed = std::string(kGuardSettingPrefix) + sha256_hex(subject).substr(0, kHashDigits);
   return fmt::format(R"(-- syzygy migrate does this part first, before it locks the table.
 IF current_setting('{passed}', true) IS DISTINCT FROM 'on' THEN
 {guard}END IF;
@@ -291,8 +292,7 @@ IF current_setting('{prepares}', true) = 'on' THEN
   RETURN;
 END IF;
 )",
-                     fmt::arg("passed", "syzygy.guard_" + sha256_hex(subject).substr(0, kHashDigits)),
-                     fmt::arg("guard", guard), fmt::arg("prepares", kPrepareSwapSetting));
+                     fmt::arg("passed", passed), fmt::arg("guard", guard), fmt::arg("prepares", kPrepareSwapSetting));
 }
 
 }  // namespace

@@ -210,6 +210,10 @@ bool is_preparable_swap(std::string_view statement) {
   return statement.contains(kPrepareSwapSetting) && is_split_block(statement);
 }
 
+bool is_preparable_guard(std::string_view statement) {
+  return statement.contains(kGuardSettingPrefix) && is_preparable_swap(statement);
+}
+
 std::string restore_sequence_sql(const Preconditions& preconditions) {
   return guarded_block("", fmt::format(R"(  {}
   SELECT format('ALTER SEQUENCE %s AS %s', seqrelid::regclass, atttypid::regtype) INTO problem

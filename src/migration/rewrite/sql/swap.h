@@ -34,9 +34,13 @@ std::string swap_sql(const Swap& swap, const Bridge& bridge, const Preconditions
 // thus takes the exclusive locks after the reading, also for several swaps in a row. The block that installs a
 // bridge heeds the setting too, and then runs only the slow part of its guard.
 inline constexpr std::string_view kPrepareSwapSetting = "syzygy.prepare_swap";
+// With a suffix, the setting by which a bridge's block knows that the slow part of its guard has passed.
+inline constexpr std::string_view kGuardSettingPrefix = "syzygy.guard_";
 
-// Whether the statement is a block that heeds that setting.
+// Whether the statement is a block that heeds kPrepareSwapSetting.
 bool is_preparable_swap(std::string_view statement);
+// Whether it is the block that installs a bridge. What its preparation reads does not depend on the table's columns.
+bool is_preparable_guard(std::string_view statement);
 
 // A DO statement for the down migration, which gives the column's sequence the type that the column has again.
 std::string restore_sequence_sql(const Preconditions& preconditions);
