@@ -36,6 +36,8 @@ class Counting {
 
   // Discards what has been counted.
   virtual void start() = 0;
+  // Instead of start(), for statements that write no rows. They get no readings, and cost the next step none.
+  virtual void skip() = 0;
   virtual Counted stop() = 0;
   // Whether the counts may include savepoints or exception blocks that were rolled back. `can_roll_back`: the
   // migration's own text has such a block. REQUIRES: no transaction.

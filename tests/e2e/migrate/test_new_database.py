@@ -35,12 +35,12 @@ class Flushes(ProjectTest):
 
 
 class Queries(ProjectTest):
-    def traffic(self, tables):
-        """The round trips and statements of a run with two steps for each table."""
+    def traffic(self, tables, change):
+        """The round trips and statements of a run with two steps for each table: its creation, and the change."""
         files = {}
         for number in range(1, tables + 1):
             files[f"m{number}0_create"] = f"CREATE TABLE t{number} (id int PRIMARY KEY);"
-            files[f"m{number}1_alter"] = f"ALTER TABLE t{number} ADD note text;"
+            files[f"m{number}1_change"] = change.format(f"t{number}")
         shop, chunks = self.project(True, **files), []
         relay = Relay(self.postgres.port, observer=chunks.append)
         self.addCleanup(relay.close)
@@ -52,10 +52,27 @@ class Queries(ProjectTest):
         round_trips = len({chunk.round_trip for chunk in sent})
         return round_trips, round_trips + b"".join(chunk.data for chunk in sent).count(b"\n;\n")
 
+    def traffic_of_a_step(self, change):
+        return [(more - fewer) / 10 for fewer, more in zip(self.traffic(2, change), self.traffic(7, change), strict=True)]
+
     def test_the_cost_of_a_step_is_bounded(self):
-        round_trips, statements = ((more - fewer) / 10 for fewer, more in zip(self.traffic(2), self.traffic(7), strict=True))
+        round_trips, statements = self.traffic_of_a_step("ALTER TABLE {} ADD note text;")
         self.assertEqual(round_trips, 1)
         self.assertLessEqual(statements, 30)
+
+    def test_an_insert_adds_only_one_reading_and_one_query(self):
+        _, of_definitions = self.traffic_of_a_step("ALTER TABLE {} ADD note text;")
+        _, with_inserts = self.traffic_of_a_step("INSERT INTO {} VALUES (1);")
+        self.assertLessEqual(with_inserts, of_definitions + 1)  # every second step inserts
+
+    def test_rows_that_a_definition_rewrites_are_not_counted_for_the_next_step(self):
+        shop = self.project(
+            True,
+            m0001_create="CREATE TABLE t (id int); INSERT INTO t VALUES (1), (2), (3);",
+            m0002_rewrite="ALTER TABLE t ALTER id TYPE bigint;",
+            m0003_insert="INSERT INTO t VALUES (4);",
+        )
+        self.ends(0, shop.run("migrate", "--local"), "0001: inserted 3 rows of t", "0003: inserted 1 row of t")
 
     def test_a_failed_run_has_recorded_each_change_of_the_schema(self):
         steps = [

@@ -56,7 +56,11 @@ void StepCounter::begin(const migration::PlannedStep& step, bool builds_database
   if (step_has_action<migration::op::Truncate>(step)) note(Caveat::kTruncated);
   // A reading costs more than such a step, and test suites run hundreds of them.
   const bool has_nothing_to_count = builds_database && is_one_transaction_ && !probe_ && only_defines_tables(step);
-  if (!has_nothing_to_count) counting_.start();
+  if (has_nothing_to_count) {
+    counting_.skip();
+  } else {
+    counting_.start();
+  }
   if (is_tool_step) counting_.note_uncounted();  // the tool has its own sessions
   if (probe_) probe_->begin(step);
   began_ = db::Steady::now();

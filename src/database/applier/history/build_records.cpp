@@ -12,7 +12,7 @@ bool preserves_tables(const migration::Action& action) {
   if (action.is<op::Drop>()) return action.object.kind == migration::ObjectKind::kIndex;
   return action.is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::AddEnumValue, op::AddColumn, op::DropColumn,
                    op::RenameColumn, op::AlterColumnType, op::SetNotNull, op::DropNotNull, op::SetDefault,
-                   op::DropDefault, op::AddConstraint, op::DropConstraint>();
+                   op::DropDefault, op::AddConstraint, op::DropConstraint, op::Insert, op::ChangeRows>();
 }
 
 bool adds_table_to_working_schema(const migration::Action& action) {

@@ -80,6 +80,7 @@ void PostgresCounting::start() {
 
 Counted PostgresCounting::stop() {
   is_started_ = false;
+  is_skipping_ = false;
   counted_.locks = lock_log_.locks();
   return std::exchange(counted_, {});
 }
@@ -117,7 +118,7 @@ void PostgresCounting::note_locks() { db_.defer_readings(lock_reading()); }
 // ---- the readings
 
 Statements PostgresCounting::before_message(bool has_begun) {
-  if (!is_started_) forget_baseline();
+  if (!is_started_ && !is_skipping_) forget_baseline();
   if (!is_started_ || phase_ != Phase::kIdle) return {};
   phase_ = Phase::kOpen;
   reading_time_ = {};

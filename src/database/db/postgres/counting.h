@@ -23,6 +23,7 @@ class PostgresCounting final : public Counting {
   explicit PostgresCounting(PostgresTransactions& db) : db_(db) {}
 
   void start() override;
+  void skip() override { is_skipping_ = true; }
   Counted stop() override;
   bool may_have_rolled_back(TransactionRange transactions, bool can_roll_back) override;
   [[nodiscard]] std::chrono::microseconds reading_time() const override { return reading_time_; }
@@ -68,6 +69,7 @@ class PostgresCounting final : public Counting {
   bool is_unused_ = false;  // the session has run no migration yet, so its counters are 0
   bool is_rehearsal_ = false;
   bool is_started_ = false;
+  bool is_skipping_ = false;
   Phase phase_ = Phase::kIdle;
   std::optional<Baseline> baseline_;  // between transactions, it is set only if the counters are known to be 0
   std::chrono::microseconds reading_time_{0};
