@@ -23,6 +23,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the pinned tool
 
 QUERIES_PER_SECOND = 300
 IDLE_SECONDS = 10
+PAGE_ROWS = 500_000
 # The goals.
 EXTRA_WAIT = 20 * MS
 TIMES_PLAIN = 3
@@ -38,7 +39,7 @@ class Figures:
 
 def backfill(bench: Bench) -> None:
     results: dict[Shape, dict[str, Figures]] = {}
-    rows = bench.rows(FILL.rows)
+    rows = bench.rows(PAGE_ROWS if bench.page else FILL.rows)
     with Daemon(bench, "backfill") as daemon, Postgres(bench) as postgres:
 
         def once(template: str, shape: Shape, tool: str) -> Figures:

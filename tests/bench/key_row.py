@@ -15,7 +15,7 @@ from figures import MS, Bench, Failed
 from servers import Postgres, Process, run, until
 
 ROWS = 5_000_000  # of orders; each referencing table has a fifth as many. SYZYGY_BENCH_ROWS overrides it.
-PAGE_ROWS = 500_000
+PAGE_ROWS = 300_000
 TRANSACTIONS_PER_SECOND = 100
 EXTRA_WAIT = 20 * MS  # the goal
 

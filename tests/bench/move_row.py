@@ -18,6 +18,7 @@ from servers import Postgres, run
 from type_change_row import IDLE_SECONDS
 
 ROWS = 1_000_000  # SYZYGY_BENCH_ROWS overrides it
+PAGE_ROWS = 500_000
 SHARE_OF_PGROLL = 0.5  # the goal for the time
 WRITES, REPEATS = 5_000, 7  # of each kind; the fastest repeat counts
 
@@ -48,7 +49,7 @@ class Outcome:
 
 
 def move(bench: Bench) -> None:
-    rows, names = bench.rows(ROWS), [NOTHING, *available(bench, "move", (SYZYGY, PGROLL))]
+    rows, names = bench.rows(PAGE_ROWS if bench.page else ROWS), [NOTHING, *available(bench, "move", (SYZYGY, PGROLL))]
     with Postgres(bench) as postgres:
 
         def once(name: str) -> Outcome:
