@@ -8,9 +8,15 @@ from ..support.steps import SECOND_FORMAT, SOURCE, STEPS, StepsTest
 
 PRICES = """
 CREATE TABLE prices (id int PRIMARY KEY, product int, cents int, is_old bool NOT NULL DEFAULT false, turn int NOT NULL DEFAULT 0,
+                     followers int NOT NULL DEFAULT 1,
                      gross int GENERATED ALWAYS AS (cents * 2) STORED, parent int REFERENCES prices ON DELETE SET NULL);
 CREATE TABLE offers (id int PRIMARY KEY, price_id int REFERENCES prices ON DELETE CASCADE);
 CREATE TABLE links (price_id int REFERENCES prices ON DELETE CASCADE, earlier int REFERENCES prices ON DELETE SET NULL);
+CREATE TABLE notes (about int REFERENCES prices ON DELETE SET NULL);
+CREATE TABLE follows (follower int REFERENCES prices ON DELETE CASCADE, followed int);
+CREATE FUNCTION unfollow() RETURNS trigger LANGUAGE plpgsql
+  AS 'BEGIN UPDATE prices SET followers = followers - 1 WHERE id = OLD.followed; RETURN NULL; END';
+CREATE TRIGGER unfollow AFTER DELETE ON follows FOR EACH ROW EXECUTE FUNCTION unfollow();
 CREATE VIEW newest AS SELECT max(id) AS id FROM prices GROUP BY product;
 CREATE FUNCTION last_price() RETURNS int LANGUAGE sql STABLE AS 'SELECT max(id) FROM prices';
 CREATE FUNCTION take_turn() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.turn := 1; RETURN NEW; END';
@@ -18,7 +24,18 @@ CREATE TRIGGER take_turn BEFORE UPDATE ON prices FOR EACH ROW EXECUTE FUNCTION t
 INSERT INTO prices (id, product, cents, parent) SELECT n, n % 3, n * 10, nullif(n - 1, 0) FROM generate_series(1, 12) AS n;
 INSERT INTO offers SELECT n, n FROM generate_series(1, 6) AS n;
 INSERT INTO links SELECT n, nullif(n - 1, 0) FROM generate_series(1, 12) AS n;
+INSERT INTO notes VALUES (1), (2);
+INSERT INTO follows VALUES (1, 2), (2, 3);
+UPDATE prices SET followers = 0, turn = 0 WHERE id = 1;
 """
+LINKED = "DELETE FROM prices WHERE id IN (SELECT price_id FROM links l {})"
+COUNTRIES = """
+CREATE TABLE countries (id int PRIMARY KEY, code text UNIQUE);
+CREATE TABLE cities (id int PRIMARY KEY, country text REFERENCES countries (code) ON UPDATE CASCADE ON DELETE CASCADE, country_id int);
+CREATE TABLE sights (city int REFERENCES cities ON UPDATE CASCADE, country_id int);
+INSERT INTO countries VALUES (1, 'a'), (2, 'b'); INSERT INTO cities VALUES (1, 'a', 1), (2, 'b', 2); INSERT INTO sights VALUES (1, 1);
+"""
+RECODE = "UPDATE countries SET code = country || '!' FROM cities WHERE country_id = countries.id;\n"
 RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
 SAFE = (
     "DELETE FROM prices WHERE cents < 30",
@@ -33,6 +50,10 @@ SAFE = (
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM offers WHERE price_id = prices.id)",
     "DELETE FROM prices WHERE id NOT IN (SELECT price_id FROM offers)",
     "DELETE FROM prices WHERE id IN (SELECT earlier FROM links WHERE earlier IS NOT NULL AND earlier < 3)",
+    LINKED.format("WHERE earlier IN (1, 2) OR earlier BETWEEN 5 AND 6"),
+    LINKED.format("JOIN generate_series(1, 2) g ON g = l.earlier"),
+    "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM notes WHERE about = prices.id)",
+    "DELETE FROM prices WHERE id NOT IN (SELECT about FROM notes WHERE about IS NOT NULL)",
     "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
     "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
 )
@@ -55,6 +76,13 @@ UNSAFE = (
     "DELETE FROM prices WHERE id + 1 NOT IN (SELECT price_id FROM offers)",
     "DELETE FROM prices WHERE parent IS NULL",
     "DELETE FROM prices WHERE id IN (SELECT price_id FROM links WHERE earlier IS NULL)",
+    LINKED.format("WHERE NOT EXISTS (SELECT FROM generate_series(1, 20) g WHERE g = l.earlier)"),
+    LINKED.format("LEFT JOIN generate_series(1, 20) g ON g = l.earlier WHERE g IS NULL"),
+    LINKED.format("LEFT JOIN (SELECT n AS earlier, n FROM generate_series(1, 20) n) g USING (earlier) WHERE n IS NULL"),
+    LINKED.format("WHERE NOT (earlier IS NOT NULL)"),
+    LINKED.format("WHERE (earlier > 0) IS NOT TRUE"),
+    LINKED.format("WHERE CASE WHEN earlier > 0 THEN false ELSE true END"),
+    "DELETE FROM prices WHERE followers = 0",
     "UPDATE prices SET is_old = true WHERE id IN (SELECT min(id) FROM prices WHERE NOT is_old GROUP BY product)",
     "UPDATE prices a SET is_old = true FROM prices b WHERE b.id = a.parent AND (b.is_old OR b.id = 1)",
     "UPDATE prices SET cents = 0 WHERE id IN (SELECT id FROM prices ORDER BY turn, id LIMIT 2)",
@@ -88,6 +116,25 @@ class SecondRun(StepsTest):
         self.ends(0, self.split(project, childless, "--stage", "both"), "cannot run in batches: it also uses offers")
         self.deploy(project)
         self.assertEqual(project.sql("SELECT count(*), max(id) FROM prices"), [(6, 6)])
+
+    def test_an_update_that_reads_its_cascade_runs_neither_twice_nor_in_batches(self):
+        project = self.started(base=COUNTRIES)
+        (project.root / SOURCE).write_text(RECODE)
+        self.ends(65, project.run("split", SOURCE, "--stage", "both"), "second run")
+        (project.root / SOURCE).write_text("-- syzygy:backfill\n" + RECODE)
+        self.ends(65, project.run("check"), "cannot run in batches: it also uses cities")
+
+    def test_a_delete_does_not_set_off_an_update_action(self):
+        project = self.started(base=COUNTRIES)
+        unseen = "DELETE FROM countries WHERE NOT EXISTS (SELECT FROM sights WHERE country_id = countries.id);\n"
+        self.assertNotIn("cannot run in batches", self.ends(0, self.split(project, unseen, "--stage", "both")).err)
+        self.deploy(project)
+        self.assertEqual(project.sql("SELECT id FROM countries"), [(1,)])
+
+    def test_check_refuses_batches_that_read_a_counter_of_their_cascade(self):
+        project = self.started(base=PRICES.replace(" REFERENCES prices ON DELETE SET NULL);", ");"))
+        (project.root / SOURCE).write_text("-- syzygy:backfill\nDELETE FROM prices WHERE followers = 0;\n")
+        self.ends(65, project.run("check"), "the trigger unfollow may change in other rows")
 
     def test_check_offers_it_only_then(self):
         project = self.started(base=PRICES)

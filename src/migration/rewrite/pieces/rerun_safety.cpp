@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "migration/effects/operation_traits.h"
+#include "migration/schema/key_actions.h"
 #include "migration/sql/text/keywords.h"
 #include "migration/sql/uses/own_conditions.h"
 #include "migration/sql/uses/references.h"
@@ -24,48 +25,60 @@ struct FirstRun {
   std::set<std::string> tables;                        // its own, and all of those below
   std::map<std::string, CascadingReference> cascades;  // see deletes_nothing_more()
   std::set<std::string> written_by_triggers;           // other tables
-  std::set<std::string> derived_columns;               // of its own table, which triggers, keys or expressions set
+  std::set<std::string> derived_columns;               // those that triggers, keys or expressions set
 };
 
-void add_cascades(const ObjectName& parent, const Action& change, const Schema& schema, FirstRun& run) {
-  for (const auto& [child, key] : schema.foreign_keys_to(parent)) {
-    if (key->on_delete.empty()) continue;
-    const bool keeps_child = key->on_delete != "CASCADE";
-    if (keeps_child && (same_object(child->name, change.object) || key->on_delete != "SET NULL"))
-      run.derived_columns.insert(key->columns.begin(), key->columns.end());
-    const std::vector<std::string>& referenced = key->definition.target_columns;
-    const bool is_only_reference = same_object(parent, change.object) && key->columns.size() == 1 &&
-                                   referenced.size() == 1 && !run.cascades.contains(child->name.name);
-    CascadingReference& reference = run.cascades[child->name.name];
-    reference.column = is_only_reference ? key->columns.front() : "";
-    reference.referenced = is_only_reference ? referenced.front() : "";
-    if (keeps_child) reference.cleared.insert(key->columns.begin(), key->columns.end());
-    if (run.tables.insert(child->name.name).second) add_cascades(child->name, change, schema, run);
-  }
-}
-
 void add_trigger_writes(const KnownTrigger& trigger, const Action& change, FirstRun& run) {
-  const op::CreateTrigger& events = trigger.definition;
-  const bool fires = change.is<op::Delete>() ? events.fires_on_delete : events.fires_on_update.has_value();
-  if (!fires || !trigger.fires_for_application()) return;
-  run.derived_columns.merge(columns_assigned(Dialect::kPostgres, trigger.code, change.object.name));
+  const bool is_of_own_table = same_object(trigger.table, change.object);
   for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger.code)) {
-    const bool is_own_update = target.table.name == change.object.name && change.is<op::Update>() && !target.inserts;
+    const bool is_trigger_row = target.form == WriteTarget::Form::kTriggerRow;
+    const bool writes_own_table = target.table.name == change.object.name;
+    if (is_trigger_row ? is_of_own_table : writes_own_table)
+      run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
+    const bool is_own_update = writes_own_table && !target.inserts && (change.is<op::Update>() || !target.deletes);
     if (target.table.name.empty() || is_own_update) continue;
     run.written_by_triggers.insert(target.table.name);
     run.tables.insert(target.table.name);
   }
 }
 
+void add_key_action(const KeyAction& action, const Action& change, FirstRun& run) {
+  const KnownConstraint& key = *action.key;
+  const ObjectName& child = action.child->name;
+  const bool clears = action.on_delete && key.on_delete == "SET NULL" && !same_object(child, change.object);
+  const std::vector<std::string>& referenced = key.definition.target_columns;
+  const bool is_only_reference = same_object(key.other, change.object) && key.columns.size() == 1 &&
+                                 referenced.size() == 1 && !run.cascades.contains(child.name);
+  CascadingReference& reference = run.cascades[child.name];
+  reference.column = is_only_reference ? key.columns.front() : "";
+  reference.referenced = is_only_reference ? referenced.front() : "";
+  if (!action.deletes_child())
+    (clears ? reference.cleared : run.derived_columns).insert(key.columns.begin(), key.columns.end());
+  run.tables.insert(child.name);
+}
+
 FirstRun first_run_of(const Action& change, const Schema& schema) {
   FirstRun run;
   run.tables.insert(change.object.name);
-  if (change.is<op::Delete>()) add_cascades(change.object, change, schema, run);
+  const bool deletes = change.is<op::Delete>();
+  const std::vector<KeyAction> actions =
+      deletes ? actions_of_delete(schema, change.object)
+              : actions_of_update(schema, change.object, {columns_of(change).begin(), columns_of(change).end()});
+  for (const KeyAction& action : actions) {
+    add_key_action(action, change, run);
+    for (const KnownTrigger* trigger : schema.triggers().of(action.child->name)) {
+      if (action.fires(*trigger)) add_trigger_writes(*trigger, change, run);
+    }
+  }
   run.cascades.erase(change.object.name);
-  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) add_trigger_writes(*trigger, change, run);
+  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) {
+    const op::CreateTrigger& events = trigger->definition;
+    const bool fires = deletes ? events.fires_on_delete : events.fires_on_update.has_value();
+    if (fires && trigger->fires_for_application()) add_trigger_writes(*trigger, change, run);
+  }
   if (const KnownTable* const table = schema.find_table(change.object)) {
     for (const auto& [name, column] : table->columns) {
-      if (column.generated && change.is<op::Update>()) run.derived_columns.insert(name);
+      if (column.generated && (!deletes || !run.derived_columns.empty())) run.derived_columns.insert(name);
     }
   }
   return run;

@@ -6,6 +6,7 @@
 #include "base/join.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/key_actions.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/sql/editing/batch_key.h"
 #include "migration/sql/generated/split_output.h"
@@ -26,11 +27,16 @@ void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts
   }
 }
 
-// The tables in which a DELETE from `parent` removes or changes rows.
-void add_delete_cascades(const Schema& schema, const ObjectName& parent, BatchedTable& facts) {
-  for (const auto& [child, key] : schema.foreign_keys_to(parent)) {
-    if (key->on_delete.empty()) continue;
-    if (facts.cascades_to.insert(child->name.name).second) add_delete_cascades(schema, child->name, facts);
+void add_cascades(const BatchCandidate& candidate, BatchedTable& facts) {
+  const std::vector<KeyAction> actions =
+      candidate.statement.deletes ? actions_of_delete(candidate.schema, candidate.table)
+                                  : actions_of_update(candidate.schema, candidate.table, candidate.statement.assigned);
+  for (const KeyAction& action : actions) {
+    facts.cascades_to.insert(action.child->name.name);
+    for (const KnownTrigger* trigger : candidate.triggers.of(action.child->name)) {
+      if (action.fires(*trigger) && !is_split_helper(trigger->name))
+        facts.cascaded_triggers.push_back({trigger->name, trigger->code});
+    }
   }
 }
 
@@ -39,7 +45,7 @@ BatchedTable batched_table(const BatchCandidate& candidate) {
   BatchedTable facts;
   if (candidate.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
   if (const KnownTable* table = candidate.schema.find_table(name)) add_keys(candidate.schema, *table, facts);
-  if (candidate.statement.deletes) add_delete_cascades(candidate.schema, name, facts);
+  add_cascades(candidate, facts);
   for (const KnownTrigger* trigger : candidate.triggers.of(name)) {
     const op::CreateTrigger& events = trigger->definition;
     const bool fires = candidate.statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "migration/schema/key_actions.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/schema/unique_keys.h"
 #include "migration/sql/postgres/condition_outcomes.h"
@@ -14,10 +15,6 @@ namespace {
 
 bool is_conflict_target(ConstraintKind kind) {
   return kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey;
-}
-
-bool has_update_action(const std::optional<std::string>& body) {
-  return body && (body->contains("ON UPDATE CASCADE") || body->contains("ON UPDATE SET"));
 }
 
 // Nullptr if the key's table or one of its columns no longer has its name.

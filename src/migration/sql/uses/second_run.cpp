@@ -85,7 +85,11 @@ class DeleteJudge {
       : deletion_(deletion), table_(view(child(deletion, "relation"), "relname")), cascades_(cascades) {}
 
   bool is_settled() && {
-    if (may_match_cleared_column()) return false;
+    deletion_.walk([&](std::string_view key, const JsonValue& node) {
+      const auto table = key == "RangeVar" ? cascades_.find(postgres::text(node, "relname")) : cascades_.end();
+      if (table != cascades_.end()) cleared_.insert(table->second.cleared.begin(), table->second.cleared.end());
+      return true;
+    });
     for (const JsonValue& item : list(child(deletion_, "withClause"), "ctes")) {
       const JsonValue& with = child(item, "CommonTableExpr");
       if (!reads_deleted_rows(with)) continue;
@@ -108,28 +112,29 @@ class DeleteJudge {
     });
   }
 
-  // ON DELETE SET NULL keeps a child, which may then match, as in WHERE invited_by IS NULL. That NULL is harmless as an
-  // operand, as a plain result, and in IS NOT NULL.
-  [[nodiscard]] bool may_match_cleared_column() const {
-    std::set<std::string> cleared;
-    deletion_.walk([&](std::string_view key, const JsonValue& node) {
-      const auto table = key == "RangeVar" ? cascades_.find(postgres::text(node, "relname")) : cascades_.end();
-      if (table != cascades_.end()) cleared.insert(table->second.cleared.begin(), table->second.cleared.end());
-      return true;
-    });
-    const auto uses_in = [&](const JsonValue& node, std::string_view key) {
-      return static_cast<int>(cleared.contains(column_in(child(node, key))));
+  [[nodiscard]] bool uses_cleared_column(const JsonValue& tree) const {
+    const auto is_cleared = [&](const std::string& column) { return cleared_.contains(column); };
+    const auto joins_by_one = [&](const JsonValue& join) {
+      return postgres::flag(join, "isNatural")
+                 ? !cleared_.empty()
+                 : std::ranges::any_of(postgres::strings(list(join, "usingClause")), is_cleared);
     };
-    int other_uses = 0;
-    deletion_.walk([&](std::string_view key, const JsonValue& node) {
-      if (key == "ColumnRef" && cleared.contains(name_in(node).name)) ++other_uses;
-      if (key == "A_Expr" && view(node, "kind") == "AEXPR_OP")
-        other_uses -= uses_in(node, "lexpr") + uses_in(node, "rexpr");
-      if (key == "ResTarget" && !node.contains("name")) other_uses -= uses_in(node, "val");
-      if (key == "NullTest" && view(node, "nulltesttype") == "IS_NOT_NULL") other_uses -= uses_in(node, "arg");
-      return true;
-    });
-    return other_uses > 0;
+    return has_node(tree, "ColumnRef", [&](const JsonValue& column) { return is_cleared(name_in(column).name); }) ||
+           has_node(tree, "JoinExpr", joins_by_one);
+  }
+
+  [[nodiscard]] bool is_unaffected_or_cleared(const JsonValue& expression) const {
+    return is_unaffected(expression) || cleared_.contains(column_in(expression));
+  }
+
+  // A comparison or IS NOT NULL, which stops matching when a column is cleared.
+  [[nodiscard]] bool rejects_null(const JsonValue& condition) const {
+    if (const JsonValue& test = child(condition, "NullTest"); !test.empty())
+      return view(test, "nulltesttype") == "IS_NOT_NULL" && is_unaffected_or_cleared(child(test, "arg"));
+    const JsonValue& comparison = child(condition, "A_Expr");
+    const std::string_view kind = view(comparison, "kind");
+    return !comparison.empty() && !kind.ends_with("DISTINCT") && kind != "AEXPR_NULLIF" &&
+           is_unaffected_or_cleared(child(comparison, "lexpr")) && is_unaffected_or_cleared(child(comparison, "rexpr"));
   }
 
   [[nodiscard]] bool uses_rank(const JsonValue& tree) const {
@@ -137,7 +142,7 @@ class DeleteJudge {
   }
 
   [[nodiscard]] bool is_unaffected(const JsonValue& tree) const {
-    return !reads_deleted_rows(tree) && !uses_rank(tree);
+    return !reads_deleted_rows(tree) && !uses_rank(tree) && !uses_cleared_column(tree);
   }
 
   bool are_shrinking_sources(const JsonValue& sources) {
@@ -155,8 +160,9 @@ class DeleteJudge {
     }
     // An outer join yields a new row when the last match is gone.
     const std::string_view kind = view(node, "jointype");
-    const bool is_inner = kind == "JOIN_INNER" || (kind == "JOIN_LEFT" && is_unaffected(child(node, "rarg")) &&
-                                                   !reads_deleted_rows(child(node, "quals")));
+    const bool is_inner =
+        kind == "JOIN_INNER" || (kind == "JOIN_LEFT" && is_unaffected(child(node, "rarg")) &&
+                                 !reads_deleted_rows(child(node, "quals")) && !uses_cleared_column(source));
     return is_inner && is_shrinking_source(child(node, "larg")) && is_shrinking_source(child(node, "rarg")) &&
            is_shrinking_condition(child(node, "quals"));
   }
@@ -176,7 +182,7 @@ class DeleteJudge {
   bool read_result(const JsonValue& target) {
     const JsonValue& value = child(target, "val");
     const std::string function = last_name(child(value, "FuncCall"), "funcname");
-    if (!is_unaffected(value)) return false;
+    if (!(target.contains("name") ? is_unaffected(value) : is_unaffected_or_cleared(value))) return false;
     if (function != "row_number" && function != "rank" && function != "dense_rank")
       return !has_node(value, "FuncCall", [](const JsonValue&) { return true; });  // any function may be an aggregate
     ranks_.insert(postgres::text(target, "name"));
@@ -184,7 +190,7 @@ class DeleteJudge {
   }
 
   bool is_shrinking_condition(const JsonValue& condition) {
-    if (is_unaffected(condition) || is_beyond_rank(child(condition, "A_Expr")) ||
+    if (is_unaffected(condition) || rejects_null(condition) || is_beyond_rank(child(condition, "A_Expr")) ||
         finds_orphans(negated_link(condition)))
       return true;
     if (const JsonValue& combined = child(condition, "BoolExpr"); !combined.empty()) {
@@ -196,7 +202,7 @@ class DeleteJudge {
     const JsonValue& query = query_of(link, "subselect");
     const std::string_view kind = view(link, "subLinkType");
     const auto is_window = [](const JsonValue& call) { return call.contains("over"); };
-    return (kind == "EXISTS_SUBLINK" || kind == "ANY_SUBLINK") && is_unaffected(child(link, "testexpr")) &&
+    return (kind == "EXISTS_SUBLINK" || kind == "ANY_SUBLINK") && is_unaffected_or_cleared(child(link, "testexpr")) &&
            !has_node(list(query, "targetList"), "FuncCall", is_window) && is_shrinking_query(query);
   }
 
@@ -223,7 +229,7 @@ class DeleteJudge {
   [[nodiscard]] bool finds_orphans(const JsonValue& link) const {
     const JsonValue& query = query_of(link, "subselect");
     const JsonValue& sources = list(query, "fromClause");
-    if (sources.size() != 1 || !is_unaffected(child(query, "whereClause"))) return false;
+    if (sources.size() != 1) return false;
     const auto reference = cascades_.find(postgres::text(child(sources.front(), "RangeVar"), "relname"));
     if (reference == cascades_.end() || reference->second.column.empty()) return false;
     const JsonValue& results = list(query, "targetList");
@@ -233,10 +239,6 @@ class DeleteJudge {
       return is_column_of(of_child, reference->first, reference->second.column) &&
              is_column_of(of_parent, table_, reference->second.referenced);
     };
-    if (view(link, "subLinkType") == "ANY_SUBLINK") {
-      return results.size() == 1 && !link.contains("operName") &&
-             is_key(child(child(results.front(), "ResTarget"), "val"), child(link, "testexpr"));
-    }
     const auto is_other_test = [&](const JsonValue& part) {
       const JsonValue& comparison = child(part, "A_Expr");
       const JsonValue& left = child(comparison, "lexpr");
@@ -244,7 +246,16 @@ class DeleteJudge {
       const bool is_equality = last_name(comparison, "name") == "=" && view(comparison, "kind") == "AEXPR_OP";
       return !is_equality || (!is_key(left, right) && !is_key(right, left));
     };
-    return !holds_for_each_part(child(query, "whereClause"), is_other_test);
+    // The children of a surviving row keep their key, even if it has ON DELETE SET NULL.
+    const auto is_stable = [&](const JsonValue& part) {
+      return !is_other_test(part) || is_unaffected(part) ||
+             is_column_of(child(child(part, "NullTest"), "arg"), reference->first, reference->second.column);
+    };
+    if (!holds_for_each_part(child(query, "whereClause"), is_stable)) return false;
+    if (view(link, "subLinkType") != "ANY_SUBLINK")
+      return !holds_for_each_part(child(query, "whereClause"), is_other_test);
+    return results.size() == 1 && !link.contains("operName") &&
+           is_key(child(child(results.front(), "ResTarget"), "val"), child(link, "testexpr"));
   }
 
   // id NOT IN (SELECT min(id) ...), or id <> (SELECT min(id) ...). The chosen rows survive, and are chosen again.
@@ -298,6 +309,7 @@ class DeleteJudge {
   const std::map<std::string, CascadingReference>& cascades_;
   std::map<std::string, bool> with_queries_;  // those that read deleted rows, and whether each is shrinking
   std::set<std::string> ranks_;               // the result columns that number rows
+  std::set<std::string> cleared_;  // ON DELETE SET NULL keeps a child, which may then match, as in WHERE owner IS NULL
 };
 
 bool reads_in_other_rows(const JsonValue& update, const std::set<std::string>& columns) {
