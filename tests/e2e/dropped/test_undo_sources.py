@@ -9,6 +9,7 @@ CREATE TABLE prices (id int PRIMARY KEY, amount int); INSERT INTO prices VALUES 
 MOVE = "UPDATE pings SET raw = convert_to(body, 'UTF8'), body = NULL WHERE id > 0;"
 COPY = "UPDATE pings SET raw = convert_to(body, 'UTF8') WHERE id > 0;"
 FROM_PRICES = "UPDATE pings SET n = amount * 100 FROM prices WHERE prices.id = pings.id;"
+ELSEWHERE = "CREATE SCHEMA shop; ALTER TABLE prices SET SCHEMA shop;"
 OVERSIZED = "ALTER TABLE prices ADD scan text; UPDATE prices SET scan = repeat('x', 4000000) WHERE id = 1;"
 ORIGINAL = [(number, f"report {number}", None, number) for number in (1, 2, 3)]
 FORGET_READS = """UPDATE pg_description SET description = 'syzygy:copy 1 ' || (substr(description, 15)::jsonb - 'reads')::text
@@ -90,6 +91,36 @@ class Sources(UndoTest):
         self.release(PINGS + helpers, "UPDATE pings SET n = price_of(id) WHERE id > 0;")
         self.sql("ALTER TABLE prices DROP amount CASCADE")
         self.assert_refused("prices.amount", "has no copy", "--as changed_rows")
+
+    def test_a_source_in_a_database_whose_locale_has_other_punctuation(self):
+        database = f"icu_{self.database}"
+        self.admin(f"CREATE DATABASE {database} OWNER {self.owner} TEMPLATE template0 ENCODING UTF8 LOCALE_PROVIDER icu ICU_LOCALE 'en-US'")
+        self.addCleanup(self.postgres.drop_database, database)
+        self.app.env["DATABASE_URL"] = self.postgres.url_of(database, self.owner)
+        self.release(PINGS, "UPDATE pings SET note = body||'!' WHERE id > 0;")
+        self.migrate(POST + "ALTER TABLE pings DROP body;")
+        self.assert_refused("pings.body")
+
+    def test_a_source_on_the_search_path_of_the_step(self):
+        self.release(PINGS + ELSEWHERE, "SET LOCAL search_path = public, shop;" + FROM_PRICES)
+        self.migrate(POST + "DROP TABLE shop.prices;")
+        self.assert_refused("shop.prices")
+
+    def test_a_source_on_the_search_path_of_a_function(self):
+        function = (
+            "CREATE FUNCTION price_of(int) RETURNS int LANGUAGE sql SET search_path = shop AS 'SELECT amount FROM prices WHERE id = $1';"
+        )
+        self.release(PINGS + ELSEWHERE + function, "UPDATE pings SET n = price_of(id) WHERE id > 0;")
+        self.sql("DROP TABLE shop.prices")
+        self.assert_refused("shop.prices")
+
+    def test_a_source_on_the_search_path_with_which_a_backfill_was_queued(self):
+        path = f"ALTER DATABASE {self.database} SET search_path = public, shop;"
+        self.release(PINGS + ELSEWHERE + path, "-- syzygy:backfill background\n" + FROM_PRICES)
+        self.sql(f"ALTER DATABASE {self.database} RESET search_path")
+        self.ends(0, self.run_cli("backfill", "run"))
+        self.sql("DROP TABLE shop.prices")
+        self.assert_refused("shop.prices")
 
     def test_a_source_that_a_star_has_passed_on(self):
         staged = "CREATE TEMP TABLE staged AS SELECT * FROM prices;"

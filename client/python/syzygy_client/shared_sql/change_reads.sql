@@ -3,16 +3,19 @@
 
 --- words in text
 -- A subquery, given `text`: everything that may be an identifier, also within literals and comments.
-(select unnest(array[match[1], lower(match[1])])::name
- from unnest(array['(?:[^[:space:][:punct:]]|_)+', '(?:[^[:space:][:punct:]]|[_$])+']) pattern, regexp_matches(text, pattern, 'g') match
- union select replace(match[1], '""', '"')::name from regexp_matches(text, '"((?:[^"]|"")+)"', 'g') match)
+-- The array lowers the planner's estimate, for which "words in code" allocates a hash table. To ICU, | and = are not punctuation.
+(select unnest(array(
+ select unnest(array[match[1], lower(match[1])])::name
+ from unnest(array['(?:[^[:space:][:punct:]]|_)+', '(?:[^[:space:][:punct:]]|[_$])+']) pattern, regexp_matches(text collate "C", pattern, 'g') match
+ union select replace(match[1], '""', '"')::name from regexp_matches(text, '"((?:[^"]|"")+)"', 'g') match)))
 
 --- words in code
 -- An array, given `code`: its words, and those of the routines and views that it names.
 array(with recursive words (word) as (
     select word from (select code) given (text), lateral {words in text} listed (word)
     union select listed.word from words known, lateral (
-        select concat(prosrc, pg_get_function_sqlbody(oid)) collate "default" from pg_proc where proname = known.word and oid >= 16384 and probin is null
+        select concat(prosrc, pg_get_function_sqlbody(oid), ' ', proconfig) collate "default"
+        from pg_proc where proname = known.word and oid >= 16384 and probin is null
         union select concat(quote_ident(used.relname), ' ', quote_ident(attname), ' ', quote_ident(proname)) collate "default"
         from pg_class v join pg_rewrite w on ev_class = v.oid join pg_depend on classid = w.tableoid and objid = w.oid
           left join pg_class used on refclassid = used.tableoid and used.oid = refobjid
@@ -45,6 +48,9 @@ declare
   {requested log}
   reads jsonb;
 begin
+  -- The step may set its own search path.
+  schemas := schemas || array(select word from jsonb_array_elements_text(request -> 'statements') text, lateral {words in text} listed (word)
+    where text ~* 'search_path|set[[:space:]]+((local|session)[[:space:]]+)?schema');
   with statements as materialized ({statements with words}),
   step (all_read) as materialized (select array(select distinct unnest(read) from statements))
   select coalesce(jsonb_agg(jsonb_build_object('feeds', feeds,

@@ -59,6 +59,7 @@ EarlyResult ChangeKeeper::start(const std::string& settings) {
 
   StepWrites writes = writes_of(step_, options_.fresh);
   if (!writes.runs_queries && writes.code.empty()) return std::nullopt;
+  settings_ = settings;
   if (!settings.empty()) writes.settings = {settings};
   auto foreseen = forecast(writes);
   if (!foreseen) {
@@ -97,6 +98,7 @@ db::Sql<void> ChangeKeeper::open() {
     name = SYZYGY_TRY(log_.open(step_.step, options_, resumes));
     std::vector<std::string_view> texts;
     for (const migration::Statement& statement : step_.statements) texts.emplace_back(statement.text);
+    if (!settings_.empty()) SYZYGY_TRY(db_.write({settings_}));  // a worker may have another search path
     return log_.note_reads(name, texts);
   };
   SYZYGY_TRY(triggers_.transact(open_log));

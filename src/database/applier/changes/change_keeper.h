@@ -64,6 +64,7 @@ class ChangeKeeper {
   db::Driver& db_ = runner_.session().db();
   db::ChangeLog log_{db_, runner_.session().options()};
   KeepingTriggers triggers_{runner_.session(), runner_.reporter(), context_.progress, context_.stop};
+  std::string settings_;  // those of a backfill's record
   db::ChangeWatch watch_;
   std::vector<db::ChangedTable> armed_;
   Duration patience_left_;  // under "try", for all tables and attempts
