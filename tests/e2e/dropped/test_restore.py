@@ -44,6 +44,13 @@ class Columns(DroppedTest):
         self.assertEqual(self.sql("SELECT polname, conname FROM pg_policy, pg_constraint WHERE conname = 'short'"), [("has_fax", "short")])
         self.assertEqual(self.states(), ["restored"])
 
+    def test_a_role_that_may_not_see_locks_restores(self):
+        self.migrate(USERS)
+        self.admin("REVOKE SELECT ON pg_locks, pg_stat_activity FROM public")
+        self.migrate(DROP_FAX)
+        self.restore("users.fax")
+        self.assertEqual(self.faxes(), FAXES)
+
     def test_an_interrupted_restore_shows_nothing_and_resumes(self):
         self.migrate(USERS + MANY)
         before = self.faxes()

@@ -69,6 +69,11 @@ declare
   workers int[] := '{}';
   wanted record;
 begin
+  if not ({may look}) then
+    perform set_config('syzygy.result', '0', true);
+    {leave block}
+    return;
+  end if;
   perform pg_stat_clear_snapshot();
   -- The idle tables come first, so that an interrupted worker does not turn to the next partition.
   for wanted in
