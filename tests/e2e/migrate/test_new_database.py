@@ -74,6 +74,17 @@ class Queries(ProjectTest):
         )
         self.ends(0, shop.run("migrate", "--local"), "0001: inserted 3 rows of t", "0003: inserted 1 row of t")
 
+    def test_rows_that_a_default_writes_are_counted_for_its_own_step(self):
+        shop = self.project(
+            True,
+            m0001_create="CREATE TABLE t (id int); INSERT INTO t VALUES (1), (2); CREATE TABLE log (n int);"
+            "CREATE FUNCTION logged() RETURNS int LANGUAGE sql AS 'INSERT INTO log VALUES (1) RETURNING n';",
+            m0002_add="ALTER TABLE t ADD n int DEFAULT logged();",
+            m0003_insert="INSERT INTO t VALUES (3, 0);",
+        )
+        ended = self.ends(0, shop.run("migrate", "--local"), "0003: inserted 1 row of t")
+        self.assertNotRegex(ended.out + ended.err, "0003.* of log")
+
     def test_a_failed_run_has_recorded_each_change_of_the_schema(self):
         steps = [
             "CREATE SCHEMA other;",

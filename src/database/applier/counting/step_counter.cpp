@@ -16,13 +16,22 @@ bool step_has_action(const migration::PlannedStep& step) {
   });
 }
 
+// A function in a default or in USING may write rows of any table.
+bool computes_values(const migration::Action& action) {
+  namespace op = migration::op;
+  if (action.is<op::AlterColumnType>()) return action.get<op::AlterColumnType>().converts;
+  if (!action.is<op::AddColumn>()) return false;
+  const op::AddColumn& column = action.get<op::AddColumn>();
+  return column.fills_itself && !column.constant_default;
+}
+
 bool only_defines_tables(const migration::PlannedStep& step) {
   namespace op = migration::op;
   const auto is_definition = [](const migration::Action& action) {
     return action.is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::AddEnumValue, op::AddColumn, op::DropColumn,
                      op::RenameColumn, op::AlterColumnType, op::SetNotNull, op::DropNotNull, op::SetDefault,
                      op::DropDefault, op::AddConstraint, op::DropConstraint, op::RenameObject, op::Drop>() &&
-           !action.is<op::CreateTableAs, op::SelectInto>();
+           !action.is<op::CreateTableAs, op::SelectInto>() && !computes_values(action);
   };
   return std::ranges::all_of(step.analyses.distinct(), [&](const migration::Analysis& analysis) {
     return std::ranges::all_of(analysis.actions, is_definition);
