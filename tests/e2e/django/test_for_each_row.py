@@ -175,6 +175,22 @@ class ResumingTest(LoopCase):
         self.manage(*refusal.split("manage.py ")[1].split())
         self.assertEqual(self.notes(), {"a": ROWS})
 
+    def test_the_hint_for_an_interrupted_revert_spares_another_branch(self):
+        self.shop.step("0006_size", SIZE, "0001_initial")
+        self.shop.step("0007_merge", "", "0005_loop", more='dependencies += [("shop", "0006_size")]')
+        self.manage("migrate")
+        self.execute("UPDATE shop_order SET size = 7")
+        self.interrupt("shop", "0001")
+        refusal = self.manage("migrate", code=65)
+        self.assertIn('Add ("shop", "0006_size") to the dependencies of shop.0005_loop', refusal)
+        self.write(after='0001_initial"), ("shop", "0006_size')
+        command = refusal.split("manage.py ")[1].split()
+        self.execute(re.search(r"UPDATE .*", self.manage(*command, code=65))[0])
+        self.manage(*command)
+        self.write()
+        self.manage("migrate")
+        self.assertEqual((self.notes(), self.shop.query("SELECT DISTINCT size FROM shop_order")), (ALL_ONCE, [(7,)]))
+
     def test_faking_discards_the_cursor(self):
         self.assertIn("whose changes are committed; the next run resumes there", self.manage("migrate", code=1, AT_ROW_70="1 / 0"))
         self.manage("migrate", "--fake")

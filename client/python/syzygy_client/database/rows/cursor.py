@@ -148,12 +148,28 @@ def refuse_interrupted_revert(connection: Any, applied: Sequence[Any]) -> None:
         connection, f"SELECT app, name, passed FROM {TABLE} WHERE operation LIKE %s AND passed > 0", ["down %"]
     ):
         if (app, name) in with_loops:
-            previous = max((key[1] for key in with_loops[app, name].dependencies if key[0] == app), default="zero")
-            database = "" if connection.alias == DEFAULT_DB_ALIAS else f" --database={connection.alias}"
             raise LoopRefused(
                 f"the revert of {app}.{name} was interrupted after {passed:,} rows, so only some rows have its change\n"
-                f"hint: Finish the revert, and then rerun this command to apply it again: manage.py migrate {app} {previous}{database}"
+                f"{_finishing_revert(connection, with_loops[app, name])}"
             )
+
+
+def _finishing_revert(connection: Any, migration: Any) -> str:
+    """The hint. Django reverts every migration that follows its target, also on another branch."""
+    app = migration.app_label
+    previous = max((key[1] for key in migration.dependencies if key[0] == app), default=None)
+    database = "" if connection.alias == DEFAULT_DB_ALIAS else f" --database={connection.alias}"
+    plan = MigrationExecutor(connection).migration_plan([(app, previous)])
+    reverted = [one for one, backward in plan if backward and one.app_label == app]
+    others = [one for one in reverted if one != migration and (app, migration.name) not in one.replaces]
+    if not others:
+        return f"hint: Finish the revert, and then rerun this command to apply it again: manage.py migrate {app} {previous or 'zero'}{database}"
+    last = others[0].name  # Django would revert it first, so no applied migration of the app follows it
+    return (
+        f"detail: Migrating to {previous or 'zero'} would also revert {', '.join(map(str, others))}.\n"
+        f'hint: Add ("{app}", "{last}") to the dependencies of {migration} until the revert is finished. When asked, choose to change '
+        f"only the remaining rows. Finish the revert, and then rerun this command to apply it again: manage.py migrate {app} {last}{database}"
+    )
 
 
 def running_migration(operation: Any) -> Any:
