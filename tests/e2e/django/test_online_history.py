@@ -6,7 +6,7 @@ from pathlib import Path
 
 from .shop import FILL
 from .staged import STAGES
-from .test_online import INDEX, RENAME, SIZE, UNIQUE, OnlineTest
+from .test_online import INDEX, RENAME, SIZE, UNIQUE, OnlineTest, printed_command
 from .test_stage_packages import INSTALLED, SEALED
 
 MARK = """migrations.RunSQL("UPDATE shop_order SET note = note || '!' WHERE id = 5", "")"""  # shows how often it has run
@@ -30,6 +30,19 @@ class HistoryTest(OnlineTest):
         self.manage("squashmigrations", "--noinput", "shop", *names)
         (path,) = self.directory.glob("*squashed*")
         return path
+
+    def remove_lines(self, *attributes: str) -> None:
+        for path in self.directory.glob("000[23]*.py"):
+            path.write_text(re.sub(rf".*\b(?:{'|'.join(attributes)}) = .*\n", "", path.read_text()))
+
+    def follow_hint(self, said: str) -> None:
+        """The steps must stay as they are, although another file would be written now."""
+        self.assertEqual(self.columns(), ["note", "remark"])
+        self.shop.write("settings.py", STAGES + "SYZYGY_STEPS_FORMAT = 2\n")
+        self.manage(*printed_command(said, "shop.0002_change"))
+        self.assertNotIn("warning", self.manage("migrate"))
+        self.assertEqual(self.columns(), ["remark"])
+        self.assert_nothing_is_left()
 
     def test_begun_steps_are_not_repeated_by_the_plain_operations(self) -> None:
         self.fail_halfway(MARK)
@@ -77,11 +90,58 @@ class HistoryTest(OnlineTest):
 
     def test_post_deploy_steps_need_a_migration_that_runs_them(self) -> None:
         self.converted(RENAME)
-        for path in self.directory.glob("000[23]*.py"):
-            path.write_text(re.sub(r".*(?:finishes|finished_by) = .*\n", "", path.read_text()))
+        self.remove_lines("finished_by", "finishes")
         self.assertIn("manage.py syzygysplit shop.0002_change", self.manage("migrate", code=65))
         self.assertEqual(self.columns(), ["note"])
         self.manage("syzygysplit", "shop.0002_change")
+        self.manage("migrate")
+        self.assertEqual(self.columns(), ["remark"])
+
+    def test_begun_steps_need_a_migration_that_runs_them(self) -> None:
+        self.converted(RENAME)
+        self.manage("migrate", "--pre-deploy")
+        self.remove_lines("finished_by", "finishes")
+        self.follow_hint(self.manage("migrate", code=65))
+
+    def test_a_finishing_migration_is_not_recorded_without_finishes(self) -> None:
+        self.converted(RENAME)
+        self.remove_lines("finishes")
+        self.manage("migrate", code=65)
+        self.manage("migrate", "shop", "zero")
+        self.manage(*printed_command(self.manage("migrate", code=65), "shop.0002_change"))  # also in a first deployment
+        self.manage("migrate", "shop", "0002")
+        self.remove_lines("finishes")
+        self.follow_hint(self.manage("migrate", code=65))
+        self.assertEqual(self.shop.recorded()[-1], "0003_finish_change")
+
+    def test_a_release_without_the_finishing_migration_warns(self) -> None:
+        self.converted(RENAME)
+        (self.directory / "0003_finish_change.py").unlink()
+        self.assertEqual(self.manage("migrate").count("this release lacks shop.0003_finish_change"), 1)
+        self.follow_hint(self.manage("migrate"))
+        (self.directory / "0003_finish_change.py").unlink()
+        self.assertNotIn("warning", self.manage("migrate"))
+
+    def test_steps_that_an_earlier_version_skipped_are_reported(self) -> None:
+        self.converted(RENAME)
+        self.manage("migrate", "--pre-deploy")
+        self.execute("INSERT INTO django_migrations (app, name, applied) VALUES ('shop', '0003_finish_change', now())")
+        self.shop.step("0004_other", "", "0003_finish_change")
+        said = self.manage("migrate")
+        self.assertIn("Remove finished_by from shop.0002_change and finishes from shop.0003_finish_change", said)
+        self.remove_lines("finished_by", "finishes")
+        self.follow_hint(self.manage("migrate"))
+
+    def test_a_renamed_finishing_migration_and_an_old_release_are_accepted(self) -> None:
+        self.converted(RENAME)
+        finishing = (self.directory / "0003_finish_change.py").rename(self.directory / "0004_finish_change.py")
+        self.assertNotIn("warning", self.manage("migrate", "--pre-deploy"))
+        sources = {path: path.read_text() for path in (finishing, self.directory / "0002_change.py")}
+        for path in sources:
+            path.unlink()
+        self.assertNotIn("warning", self.manage("migrate"))
+        for path, source in sources.items():
+            path.write_text(source)
         self.manage("migrate")
         self.assertEqual(self.columns(), ["remark"])
 

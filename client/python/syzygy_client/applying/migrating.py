@@ -2,7 +2,7 @@
 
 from contextlib import contextmanager, suppress
 from functools import partial
-from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Sequence, Tuple, Type
+from typing import Any, Callable, Dict, Iterable, Iterator, Mapping, Optional, Sequence, Tuple, Type
 
 import django
 from django.apps import apps
@@ -95,7 +95,9 @@ def pre_deploy_options() -> Dict[str, Any]:
     return {"stage": Stage.PRE_DEPLOY} if STAGED else {"pre_deploy": True}
 
 
-def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
+def watching(
+    base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any], warn_once: Optional[Callable[[str], None]] = None
+) -> Type[MigrationExecutor]:
     """Adds online steps, loops over rows, and the checks for migrations that would lose data or block the application for long.
 
     Each feature derives an executor from the previous one. The lists below begin with the outermost class, which sees a migration first.
@@ -112,15 +114,19 @@ def watching(base: Type[MigrationExecutor], command: BaseCommand, options: Mappi
 
     The order matters, because the Keeping classes edit a migration's operations, and Guarding, Observing and Copying may run it again.
     With a target, each attempt starts from the operations in the file. Without one, the copies are planned from the edited operations.
+
+    `warn_once` prints the warnings that every tenant would repeat.
     """
+
+    def warn(text: str) -> None:
+        command.stderr.write(f"syzygy: warning: {text}")
+
     verifies = not (options.get("fake") or options.get("wait"))
-    base = with_online_steps(skipping_finished(base), verifies, has_tenants=bool(options.get("fleet")))
+    base = with_online_steps(skipping_finished(base), verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn)
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
     base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options))
-    return warning_about_large_tables(
-        refusing_backfills(protecting_rows(restoring_removals(base))), lambda text: command.stderr.write(f"syzygy: warning: {text}")
-    )
+    return warning_about_large_tables(refusing_backfills(protecting_rows(restoring_removals(base))), warn)
 
 
 class Migrate:

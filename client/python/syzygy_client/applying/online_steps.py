@@ -1,5 +1,6 @@
 """The executor that completes :class:`Online`: it prepares each planned migration, and keeps the positions in step with Django's history."""
 
+import warnings
 from typing import Any, Callable, Optional, Set, Type
 
 from django.db import transaction
@@ -10,16 +11,19 @@ from ..base.patching import replaced
 from ..online.in_tests import tests_steps
 from ..online.migration import Online, verify
 from ..online.position import ALL_DONE
-from ..online.steps_file import StepsError, load
 from .executor import DjangoPlan
+from .skipped_steps import check_finishing
 from .unfinished_steps import Unfinished, key_of, replaced_by
 
 
-def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants: bool) -> Type[MigrationExecutor]:
+def with_online_steps(
+    base: Type[MigrationExecutor], verifies: bool, has_tenants: bool, warn: Callable[[str], None] = warnings.warn
+) -> Type[MigrationExecutor]:
     """Use one class for a whole command, which is a first deployment if the database was empty when it first planned."""
 
     class WithOnlineSteps(base):
         apps_in_use: Optional[Set[str]] = None
+        warned: Set[str] = set()  # a command plans several times
 
         def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
             plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
@@ -30,9 +34,19 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants
             for migration, backward in plan:
                 if isinstance(migration, Online):
                     self._prepare(migration, backward, WithOnlineSteps.apps_in_use)
-            if plan and verifies and self.connection.vendor == "postgresql":
-                Unfinished(self.loader, self.connection).check(plan)
+            if verifies and self.connection.vendor == "postgresql":
+                self._check_steps(plan)
             return [(migration, backward) for migration, backward in plan if backward or not self._is_implied(migration)]
+
+        def _check_steps(self, plan: DjangoPlan) -> None:
+            if plan:
+                Unfinished(self.loader, self.connection).check(plan)
+            if any(backward for _, backward in plan):
+                return
+            for text in check_finishing(self.loader, self.connection, plan):
+                if text not in self.warned:
+                    self.warned.add(text)
+                    warn(text)
 
         def _prepare(self, migration: Online, backward: bool, apps_in_use: Set[str]) -> None:
             app = migration.app_label
@@ -42,7 +56,6 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants
             migration.atomic = not migration.resumable
             if verifies and migration.resumable:
                 verify(migration)
-                _require_finishing(migration)
 
         def _is_implied(self, migration: Any) -> bool:
             """Whether it only finishes a migration that this database has applied as written."""
@@ -78,17 +91,6 @@ def with_online_steps(base: Type[MigrationExecutor], verifies: bool, has_tenants
             return super().unapply_migration(state, migration, fake=fake)
 
     return WithOnlineSteps
-
-
-def _require_finishing(migration: Online) -> None:
-    """The checksums do not cover finished_by. Without it, the migration would be recorded, and its post-deploy steps would never run."""
-    if migration.finished_by or migration.is_first_deployment or not migration.steps:
-        return
-    if any(step.deferred for step in load(migration).steps):
-        raise StepsError(
-            f"{migration} has post-deploy steps, but no finished_by that names the migration to run them; nothing was applied\n"
-            f"hint: Restore that line. If you have removed it to write the steps again, run: manage.py syzygysplit {migration}"
-        )
 
 
 def _ending_positions(record: Callable[..., None], migration: Online, connection: Any) -> Callable[..., None]:

@@ -5,7 +5,7 @@ import sys
 from contextlib import suppress
 from importlib import invalidate_caches
 from importlib.util import cache_from_source
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Dict, Generator, Iterator, List, Optional, Sequence, Tuple
 
 from django.db import DatabaseError, migrations, transaction
 from django.db.migrations.autodetector import MigrationAutodetector
@@ -30,11 +30,12 @@ from ..online.binding import last_part, order_advice, parallel_changes
 from ..online.engine import Engine, Refused
 from ..online.footprints import footprint
 from ..online.marked_fill import fill_step
+from ..online.pairing import finisher_of, is_squashed
 from ..online.planning import Planned, Planner
 from ..online.runner import Runner
-from ..online.steps_file import StepsError, StepsFile, source_path, steps_path
+from ..online.steps_file import StepsError, StepsFile, load, source_path, steps_path
 from .halves import can_bridge
-from .step_saving import add_dependencies, save, warnings
+from .step_saving import add_dependencies, save, set_attributes, warnings
 
 ABANDON_LOCK_TIMEOUT = "2s"
 _STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITHER: ""}
@@ -53,10 +54,18 @@ class Conversion:
         self._later = set(loader.graph.backwards_plan(key)) - {key}
         self._path = source_path(self._migration)
         self._finished_by: str = getattr(self._migration, "finished_by", "")
+        self._finisher, self._on_disk = finisher_of(loader, self._migration), loader.disk_migrations
+        self._is_paired = bool(self._finished_by) and (
+            self._finished_by == self._finisher or is_squashed(loader, key[0], self._finished_by)
+        )
+        self._has_flags = bool(flags)
         self.warnings: List[str] = []
 
     def write(self, answer: str, inspects: bool) -> Iterator[str]:
         """`answer` is the stage that the user chose, if any. `inspects`: read the database's own triggers and indexes."""
+        if not (self._is_paired or answer or inspects or self._has_flags) and self._has_deferred_steps():
+            yield from self._restore_pair()
+            return
         if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
             raise Refused("that database has applied it, so its tables are no longer those that the steps will find")
         for loss in losses(self._inference, {self._key}):
@@ -72,15 +81,13 @@ class Conversion:
             attributes = {"stage": planned.stage, QUESTION: None}
             if getattr(self._migration, GENERATED, planned.stage) != planned.stage:
                 attributes[GENERATED] = None
-        needs_finishing = planned.is_deferred and not self._finished_by
-        if needs_finishing:
+        needs_pairing = planned.is_deferred and not self._is_paired
+        if needs_pairing and not self._existing_finishing():
             self._refuse_dependents(state)
         if planned.binding and planned.file.steps:
             yield from self._follow_parallel_changes()
-        if needs_finishing:
-            finishing = self._write_finishing()
-            attributes["finished_by"] = os.path.basename(finishing)[: -len(".py")]
-            yield f"wrote {shown_path(finishing)}, which runs the post-deploy steps"
+        if needs_pairing:
+            attributes["finished_by"] = yield from self._provide_finishing()
         save(self._path, self._migration, planned, attributes)
         self.warnings += warnings(self._migration, planned)
         if planned.file.steps:
@@ -96,6 +103,40 @@ class Conversion:
             raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and repeat the change")
         save(self._path, self._migration, None, {})
         yield f"{self._migration} now runs as written"
+
+    def _has_deferred_steps(self) -> bool:
+        """False if its steps file is missing or stale."""
+        try:
+            return bool(getattr(self._migration, "steps", "")) and any(step.deferred for step in load(self._migration).steps)
+        except StepsError:
+            return False
+
+    def _restore_pair(self) -> Iterator[str]:
+        """Leaves the steps as they are, because a database that has begun them needs the same file to finish."""
+        if not self._existing_finishing():
+            self._refuse_dependents(self._state_before())
+        name = yield from self._provide_finishing()
+        if name != self._finished_by:
+            set_attributes(self._path, {"finished_by": name})
+            yield f"set finished_by in {shown_path(self._path)}"
+        yield f"the steps of {self._migration} are unchanged; to write them again, rerun this command"
+
+    def _existing_finishing(self) -> Any:
+        """The migration that is meant to run its post-deploy steps, unless that is missing or runs those of another."""
+        found = self._on_disk.get((self._key[0], self._finisher or self._finished_by))
+        return found if getattr(found, "finishes", "") in ("", self._key[1]) else None
+
+    def _provide_finishing(self) -> Generator[str, None, str]:
+        """Returns the name of a migration whose `finishes` names this one."""
+        existing = self._existing_finishing()
+        if existing is None:
+            path = self._write_finishing()
+            yield f"wrote {shown_path(path)}, which runs the post-deploy steps"
+            return os.path.basename(path)[: -len(".py")]
+        if not self._finisher:
+            set_attributes(source_path(existing), {"finishes": self._key[1]})
+            yield f"set finishes in {shown_path(source_path(existing))}"
+        return str(existing.name)
 
     def _follow_parallel_changes(self) -> Iterator[str]:
         """The steps assume the migrations of a merged branch, so no database may run them first."""
@@ -162,7 +203,7 @@ class Conversion:
         if self._finished_by and not planned.is_deferred:
             raise Refused(
                 f"it no longer needs {self._finished_by}. If neither migration is deployed, remove finished_by here and finishes there, "
-                "and rerun this command"
+                "delete the steps file, and rerun this command"
             )
         return planned
 
@@ -198,7 +239,8 @@ class Conversion:
         app, name = self._key
         leaves = self._inference.graph.leaf_nodes(app)
         number = max(MigrationAutodetector.parse_number(leaf) or 0 for _, leaf in leaves) + 1
-        finishing = migrations.Migration(f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
+        lost = "" if (app, self._finished_by) in self._on_disk else self._finished_by  # another database may have recorded that name
+        finishing = migrations.Migration(lost or f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
         finishing.dependencies = leaves
         writer = MigrationWriter(finishing)
         with open(writer.path, "x", encoding="utf-8", newline="\n") as file:

@@ -29,7 +29,11 @@ def save(path: str, migration: Any, planned: Optional[Planned], attributes: Mapp
         steps = checksum(text)
     else:
         remove_steps(path)
-    edit_text(path, lambda source: _with_base(_with_attributes(source, {**attributes, "steps": steps})))
+    set_attributes(path, {**attributes, "steps": steps})
+
+
+def set_attributes(path: str, attributes: Mapping[str, Optional[str]]) -> None:
+    edit_text(path, lambda source: _with_base(_with_attributes(source, attributes)))
 
 
 def add_dependencies(path: str, keys: Sequence[Tuple[str, str]]) -> None:
