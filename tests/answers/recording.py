@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import subprocess
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
@@ -27,6 +28,12 @@ def _digest(path: Path) -> bytes:
         return hashlib.file_digest(file, "sha256").digest()
 
 
+@cache
+def _identity(program: Path) -> bytes:
+    """The file alone is not enough, because every tarball has the same launcher."""
+    return _digest(program) + subprocess.run([program, "--version"], stdout=subprocess.PIPE, check=True).stdout
+
+
 @dataclass(frozen=True)
 class Recorder:
     program: Path
@@ -45,7 +52,7 @@ class Recorder:
         return self._cached(subject, json.dumps(steps), run)
 
     def _cached(self, subject: Subject, variant: str, run: Callable[[Program], Record]) -> Record:
-        parts = (_digest(self.program), _digest(Path(__file__)), subject.name.encode(), subject.inputs, variant.encode())
+        parts = (_identity(self.program), _digest(Path(__file__)), subject.name.encode(), subject.inputs, variant.encode())
         path = CACHE.with_name("answers") / hashlib.sha256(b"\0".join(parts)).hexdigest()
         if not path.exists():
             root = subject.prepare()

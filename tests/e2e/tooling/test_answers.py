@@ -21,6 +21,8 @@ done = subprocess.run([{syzygy!r}, *sys.argv[1:]], stdout=subprocess.PIPE, text=
 out, code = done.stdout, done.returncode
 if sys.argv[1] == {command!r}:
     {change}
+if sys.argv[1] == "--version":
+    out += "commit other"
 print(out)
 sys.exit(code)
 """
@@ -35,14 +37,19 @@ class AnswersTest(unittest.TestCase):
         )
         self.released = Recorder(Path(os.environ["SYZYGY"]).absolute())
 
-    def kinds_after(self, command, change):
+    def other(self, command, change):
         program = self.scratch / "other"
         program.write_text(WRAPPER.format(python=sys.executable, syzygy=str(self.released.program), command=command, change=change))
         program.chmod(0o755)
-        recording._digest.cache_clear()
+        return program
+
+    def kinds_between(self, released, new):
         comparison = Comparison()
-        comparison.add(self.subject, self.released, Recorder(program))
+        comparison.add(self.subject, released, new)
         return {difference.kind for _, difference in comparison.found}
+
+    def kinds_after(self, command, change):
+        return self.kinds_between(self.released, Recorder(self.other(command, change)))
 
     def test_equal_programs_do_not_differ(self):
         self.assertEqual(self.kinds_after("check", "pass"), set())
@@ -59,6 +66,16 @@ class AnswersTest(unittest.TestCase):
     def test_it_notices_other_steps(self):
         change = "[path.write_text(path.read_text() + '\\n') for path in pathlib.Path().rglob('*.steps')]"
         self.assertEqual(self.kinds_after("split", change), {"split: other steps"})
+
+    def test_two_programs_behind_the_same_launcher_differ(self):
+        recorders = []
+        for name, program in (("released", self.released.program), ("new", self.other("check", "code = 0"))):
+            launcher = self.scratch / f"{name}-launcher"
+            launcher.write_text('#!/bin/sh\nexec "$0.program" "$@"\n')
+            launcher.chmod(0o755)
+            launcher.with_suffix(".program").symlink_to(program)
+            recorders.append(Recorder(launcher))
+        self.assertIn("check: exits 0 instead of 65", self.kinds_between(*recorders))
 
     def test_a_recorded_answer_needs_no_files(self):
         first = self.released.record(self.subject)
