@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 
 from figures import Bench, Failed
-from servers import Postgres, environment
+from servers import Postgres, as_superuser, environment
 from verify_row import timed
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the corpus
@@ -84,9 +84,10 @@ def whole_history(bench: Bench) -> None:
 
     def once(name: str) -> float:
         with Postgres(bench) as postgres:  # roles belong to the server
-            psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1", postgres.url, "-f"]
+            url = as_superuser(postgres.url)  # the history creates roles and extensions
+            psql: list[str | Path] = [postgres.bin / "psql", "-Xq", "-v", "ON_ERROR_STOP=1", url, "-f"]
             timed([*psql, setup], 0, output)
-            return timed([*psql, script] if name == "psql" else [*migrate, "--database", postgres.url], 0, output)
+            return timed([*psql, script] if name == "psql" else [*migrate, "--database", url], 0, output)
 
     tools = {name: partial(once, name) for name in ("psql", "syzygy")}
     theirs, ours = bench.medians("history database, in seconds", tools, ours=["syzygy"]).values()

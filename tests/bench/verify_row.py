@@ -62,10 +62,11 @@ def verify(bench: Bench) -> None:
     root = bench.directory / "verify"
     root.mkdir()
     script, workload, output = root / "script.sql", root / "workload.json", root / "output"
-    script.write_text("CREATE ROLE app;\n" + write_migrations(root / "migrations"))
+    script.write_text(write_migrations(root / "migrations"))
     raw = bench.raw["verify"] = {}
     with Postgres(bench) as postgres:
         psql: list[str | Path] = [postgres.bin / "psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", "-f", script, postgres.url]
+        postgres.administer("CREATE ROLE app")
         timed(psql, 0, output)
         # The last role has no grants, as when production's were made by hand. Its statements are tried as that role first.
         for count, role in ((1_250, "app"), (5_000, "app"), (10_000, "app"), (5_000, "owner")):
