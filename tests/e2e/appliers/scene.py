@@ -169,5 +169,7 @@ class Scene:
         code = self.runs[-1].wait()
         self._stop_clients()
         if code:
+            crashed = code < 0 or any(word in self.runs[-1].output() for word in ("Traceback", "Sanitizer"))
+            assert not (crashed and self.tool.is_syzygy), self.said()
             return max(self.harm, Outcome.GIVES_UP)
         return self.harm if self.administer(f"SELECT {self._change.proof}") == [True] else Outcome.MISLEADS

@@ -81,14 +81,19 @@ class ReachTest(ObservedTest):
         self.assertEqual(json.loads(said[said.index("{") :]), FORECASTS)
 
     def test_a_related_manager_is_kept_beside_a_request_that_waits_for_the_migration(self):
+        requests = []
+
         def insert_item(pool):
-            pool.submit(self.execute, "INSERT INTO shop_item (name, order_id) VALUES ('new', 60); DELETE FROM shop_item WHERE name = ''")
+            sql = "INSERT INTO shop_item (name, order_id) VALUES ('new', 60); DELETE FROM shop_item WHERE name = ''"
+            requests.append(pool.submit(self.execute, sql))
             wait_until(
                 "the request waits", lambda: self.shop.query("SELECT 1 FROM pg_locks WHERE locktype = 'transactionid' AND NOT granted")
             )
 
         self.change(code=f"for order in list(orders.select_for_update()): {PAUSE}; order.item_set.update(name='-')")
         self.assertIn("kept 120 changed rows of shop_item", self.migrate_and_pause(insert_item, **REQUIRE))
+        requests[0].result()
+        self.assertEqual(self.shop.query("SELECT order_id FROM shop_item WHERE name = 'new'"), [(60,)])
 
     def test_an_iterator_reads_a_table_that_the_migration_has_altered(self):
         before = self.rows()

@@ -453,7 +453,8 @@ class ApplyingTest(OnlineTest):
         self.assertIn("the application can still write", self.manage("migrate", code=1))
         self.execute("INSERT INTO shop_order (note) VALUES ('old code'); INSERT INTO shop_order (id) VALUES (9999)")
         self.manage("migrate")
-        self.assertEqual(self.shop.query("SELECT convalidated FROM pg_constraint WHERE conname ~ '^shop_order_parent_id'"), [(True,)])
+        keys = "SELECT convalidated FROM pg_constraint WHERE contype = 'f' AND conname ~ '^shop_order_parent_id'"
+        self.assertEqual(self.shop.query(keys), [(True,)])
         self.assert_nothing_is_left()
 
     def test_a_key_that_stays_is_removed_and_added_again_as_the_error_advises(self) -> None:

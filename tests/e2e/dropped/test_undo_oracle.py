@@ -55,7 +55,7 @@ def tokens(tables):
 
 
 @contextmanager
-def writers(url, templates, seed, acknowledged):
+def writers(url, templates, seed, acknowledged, expected_errors):
     """Adds the statements that have changed a row. Each writer has its own rows, so their order among each other does not matter."""
     stop = threading.Event()
 
@@ -65,7 +65,7 @@ def writers(url, templates, seed, acknowledged):
             while not stop.wait(0.02):
                 user, other = (random.randrange(first + number, first + 40, WRITERS) for first in (1, 561))
                 statement = random.choice(templates).format(user=user, other=other, new=next(NEW_NUMBERS))
-                with suppress(psycopg.errors.UndefinedColumn, psycopg.errors.ForeignKeyViolation):  # what it needs was dropped or deleted
+                with suppress(*expected_errors):
                     acknowledged.extend([statement] * db.execute(statement).rowcount)
 
     with ThreadPoolExecutor(WRITERS) as pool:
@@ -112,13 +112,15 @@ class UndoOracle(UndoTest):
         text = route.marker + "".join(f"{statement};\n" for statement in route.statements).replace("APPLICATION", application)
         acknowledged = []
         writing = partial(writers, self.url_of(application), [*WRITES, *route.writes], acknowledged=acknowledged)
-        with writing(f"{SEED} {name}"):
+        lost_parent = [psycopg.errors.ForeignKeyViolation] if "references" in route.setup else []
+        lost_column = [psycopg.errors.UndefinedColumn] if route.drops_source else []
+        with writing(f"{SEED} {name}", expected_errors=lost_parent):
             self.migrate_among_kills(text, Random(f"{SEED} {name}"))
         if route.later:  # without writers, because the copy of a dropped column lacks the latest writes
             self.migrate(f"{POST}{route.later};")
         before = after = contents(self.superuser)
         if restores:
-            with writing(f"{SEED} {name} restore"):
+            with writing(f"{SEED} {name} restore", expected_errors=lost_parent + lost_column):
                 self.await_autovacuum()
                 ended = self.restore_among_kills()
             after = contents(self.superuser)
