@@ -122,6 +122,22 @@ class HistoryTest(OnlineTest):
         (self.directory / "0003_finish_change.py").unlink()
         self.assertNotIn("warning", self.manage("migrate"))
 
+    def test_a_role_that_may_not_read_the_positions_passes_the_check(self) -> None:
+        self.converted(RENAME)
+        self.manage("migrate", "--pre-deploy")
+        (self.directory / "0003_finish_change.py").unlink()
+        self.execute("REVOKE SELECT ON syzygy_steps FROM CURRENT_USER")
+        self.assertNotIn("warning", self.manage("migrate", "--check"))
+
+    def test_a_lost_name_is_not_reused_after_a_later_migration(self) -> None:
+        self.converted(RENAME)
+        self.manage("migrate")
+        (self.directory / "0003_finish_change.py").unlink()
+        self.shop.step("0003_size", SIZE, "0002_change")
+        self.manage("syzygysplit", "shop.0002_change")
+        self.manage("migrate")
+        self.assertEqual(self.shop.recorded()[-1], "0004_finish_change")
+
     def test_steps_that_an_earlier_version_skipped_are_reported(self) -> None:
         self.converted(RENAME)
         self.manage("migrate", "--pre-deploy")

@@ -8,7 +8,7 @@ from typing import Any, Iterator, NamedTuple, Optional
 
 from ..online.migration import Online
 from ..online.pairing import finisher_of, is_squashed
-from ..online.position import ALL_DONE, Reached, positions
+from ..online.position import ALL_DONE, Reached, may_read_positions, positions
 from ..online.steps_file import StepsError, load
 from .executor import DjangoPlan
 from .unfinished_steps import key_of
@@ -23,7 +23,7 @@ class _Gap(NamedTuple):
 def check_finishing(loader: Any, connection: Any, plan: DjangoPlan) -> Iterator[str]:
     """Yields warnings, and raises :class:`StepsError`. The plan is forward, and the executor has prepared its migrations."""
     with_steps = {key: one for key, one in sorted(loader.disk_migrations.items()) if isinstance(one, Online) and one.steps}
-    reached = positions(connection) if with_steps else {}
+    reached = positions(connection) if with_steps and (plan or may_read_positions(connection)) else {}
     planned = {key_of(migration): migration for migration, _ in plan}
     for key, migration in with_steps.items():
         if key in planned:

@@ -239,7 +239,8 @@ class Conversion:
         app, name = self._key
         leaves = self._inference.graph.leaf_nodes(app)
         number = max(MigrationAutodetector.parse_number(leaf) or 0 for _, leaf in leaves) + 1
-        lost = "" if (app, self._finished_by) in self._on_disk else self._finished_by  # another database may have recorded that name
+        # Another database may have recorded the lost name. It would then reject a dependency on a later migration.
+        lost = self._finished_by if leaves == [self._key] and (app, self._finished_by) not in self._on_disk else ""
         finishing = migrations.Migration(lost or f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
         finishing.dependencies = leaves
         writer = MigrationWriter(finishing)

@@ -29,6 +29,13 @@ def positions(connection: Any) -> Dict[Tuple[str, str], Reached]:
         return {(app, name): Reached(*reached) for app, name, *reached in cursor.fetchall()}
 
 
+def may_read_positions(connection: Any) -> bool:
+    """A role that only runs the application may lack the privilege, because a newer release has created the table."""
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT has_table_privilege(to_regclass(%s), 'SELECT')", [TABLE])
+        return bool(cursor.fetchone()[0])
+
+
 def _table_in(schema: str) -> str:
     """For a query with parameters. A tenant's search path also has the shared schema."""
     escaped = schema.replace('"', '""').replace("%", "%%")
