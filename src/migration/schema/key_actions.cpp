@@ -44,12 +44,6 @@ class KeyActionWalk {
 
 }  // namespace
 
-bool KeyAction::fires(const KnownTrigger& trigger_of_child) const {
-  const op::CreateTrigger& events = trigger_of_child.definition;
-  return trigger_of_child.fires_for_application() &&
-         (deletes_child() ? events.fires_on_delete : events.fires_on_update.has_value());
-}
-
 bool has_update_action(const std::optional<std::string>& body) {
   return body && (body->contains("ON UPDATE CASCADE") || body->contains("ON UPDATE SET"));
 }

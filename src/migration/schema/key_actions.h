@@ -18,7 +18,6 @@ struct KeyAction {
 
   // Otherwise it sets the key's columns.
   [[nodiscard]] bool deletes_child() const { return on_delete && key->on_delete == "CASCADE"; }
-  [[nodiscard]] bool fires(const KnownTrigger& trigger_of_child) const;
 };
 
 // `body` is that of a foreign key's definition.

@@ -151,19 +151,6 @@ class OnPostgres(BackfillTest):
         self.refused("DELETE FROM orders WHERE id IN (SELECT reported FROM reports);", "its triggers or foreign keys change")
         self.assertEqual((self.counts(), self.status()), ([0], {}))
 
-    def test_a_trigger_that_a_cascade_fires_is_refused(self) -> None:
-        count = "UPDATE orders SET n = n - 1 WHERE id = old.liked;"
-        function = f"CREATE FUNCTION unlike() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {count} RETURN NULL; END $$;"
-        trigger = "CREATE TRIGGER unlike AFTER DELETE ON likes FOR EACH ROW"
-        self.prepare(
-            orders(5)
-            + "CREATE TABLE likes (liker integer REFERENCES orders ON DELETE CASCADE, liked integer);"
-            + (f"{function} {trigger} EXECUTE FUNCTION unlike();" if self.on_postgres else f"{trigger} BEGIN {count} END;")
-        )
-        if not self.on_postgres:
-            self.at.database += "?_foreign_keys=on"
-        self.refused("DELETE FROM orders WHERE n = 0;", "the trigger unlike may change in other rows")
-
     def test_a_hotfix_ships_while_a_background_backfill_runs(self) -> None:
         self.at = self.site(self.on_postgres, m0001_schema=orders(50_000))
         self.expect(0, self.at.alone())

@@ -35,6 +35,16 @@ CREATE TABLE cities (id int PRIMARY KEY, country text REFERENCES countries (code
 CREATE TABLE sights (city int REFERENCES cities ON UPDATE CASCADE, country_id int);
 INSERT INTO countries VALUES (1, 'a'), (2, 'b'); INSERT INTO cities VALUES (1, 'a', 1), (2, 'b', 2); INSERT INTO sights VALUES (1, 1);
 """
+CARTS = """
+CREATE TABLE owners (id int PRIMARY KEY, items int, banned bool);
+CREATE TABLE carts (id int PRIMARY KEY, owner int, touched date);
+CREATE TABLE items (cart int REFERENCES carts ON DELETE CASCADE, owner int);
+CREATE FUNCTION recount(int) RETURNS void LANGUAGE sql AS 'UPDATE owners SET items = items - 1 WHERE id = $1';
+CREATE FUNCTION removed() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN
+  UPDATE carts c SET touched = now() WHERE c.id = coalesce(NEW.cart, OLD.cart); PERFORM recount(OLD.owner); RETURN NULL; END';
+CREATE TRIGGER removed AFTER DELETE ON items FOR EACH ROW EXECUTE FUNCTION removed();
+"""
+UNNOTICED = ("DELETE FROM carts WHERE touched < '2020-01-01'", "DELETE FROM carts WHERE owner IN (SELECT id FROM owners WHERE banned)")
 RECODE = "UPDATE countries SET code = country || '!' FROM cities WHERE country_id = countries.id;\n"
 RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
 SAFE = (
@@ -54,6 +64,9 @@ SAFE = (
     LINKED.format("JOIN generate_series(1, 2) g ON g = l.earlier"),
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM notes WHERE about = prices.id)",
     "DELETE FROM prices WHERE id NOT IN (SELECT about FROM notes WHERE about IS NOT NULL)",
+    "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM notes WHERE about = prices.id)"
+    " AND id NOT IN (SELECT about FROM generate_series(3, 4) about)",
+    "DELETE FROM prices WHERE gross = 20",
     "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
     "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
 )
@@ -131,10 +144,24 @@ class SecondRun(StepsTest):
         self.deploy(project)
         self.assertEqual(project.sql("SELECT id FROM countries"), [(1,)])
 
-    def test_check_refuses_batches_that_read_a_counter_of_their_cascade(self):
+    def test_only_check_stops_batches_that_read_a_counter_of_their_cascade(self):
         project = self.started(base=PRICES.replace(" REFERENCES prices ON DELETE SET NULL);", ");"))
         (project.root / SOURCE).write_text("-- syzygy:backfill\nDELETE FROM prices WHERE followers = 0;\n")
-        self.ends(65, project.run("check"), "the trigger unfollow may change in other rows")
+        self.ends(65, project.run("check"), "the trigger unfollow may change other rows")
+        self.deploy(project)  # it is a guess, and 0.6.0 ran such backfills
+
+    def test_triggers_that_the_statement_cannot_notice_leave_it_in_batches(self):
+        project = self.started(base=CARTS)
+        for statement in UNNOTICED:
+            with self.subTest(statement):
+                (project.root / STEPS).unlink(missing_ok=True)
+                self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs in batches")
+                self.ends(0, project.run("check"))
+
+    def test_a_routine_that_a_trigger_calls_is_followed(self):
+        project = self.started(base=CARTS)
+        (project.root / SOURCE).write_text("DELETE FROM carts WHERE owner IN (SELECT id FROM owners WHERE items < 3);\n")
+        self.ends(65, project.run("split", SOURCE, "--stage", "both"), "may change the result of table owners")
 
     def test_check_offers_it_only_then(self):
         project = self.started(base=PRICES)

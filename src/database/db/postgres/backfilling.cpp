@@ -66,8 +66,7 @@ constexpr const char* kRefersToItselfQuery = R"(,
 select 1 from pg_catalog.pg_constraint
 where confrelid in (select id from deleted) and conrelid in (select id from family) limit 1)";
 
-// Each referenced column, with the tables that CASCADE, SET NULL and SET DEFAULT reach from it, and the application's
-// triggers that they fire there. $2: on DELETE. In tgtype, 8 is DELETE and 16 is UPDATE.
+// Each referenced column, with the tables that CASCADE, SET NULL and SET DEFAULT can reach from it. $2: on DELETE.
 constexpr const char* kCascadesQuery = R"(,
   reached (origin, id, deletes, assigned) as (
     select attname, conrelid, $2 and confdeltype = 'c', conkey from pg_catalog.pg_constraint
@@ -75,9 +74,7 @@ constexpr const char* kCascadesQuery = R"(,
       where confrelid in (select id from family) and case when $2 then confdeltype else confupdtype end in ('c', 'n', 'd')
     union select origin, conrelid, deletes and confdeltype = 'c', conkey from pg_catalog.pg_constraint join reached on confrelid = id
       where case when deletes then confdeltype when confkey operator(pg_catalog.&&) assigned then confupdtype end in ('c', 'n', 'd'))
-select distinct origin, relname, tgname, prosrc from reached join pg_catalog.pg_class c on c.oid = id
-  left join (pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid) on tgrelid = id and not tgisinternal
-    and tgname !~ '^[!~]?syzygy_' and tgenabled in ('O', 'A') and tgtype & case when deletes then 8 else 16 end <> 0)";
+select origin, relname from reached join pg_catalog.pg_class c on c.oid = id)";
 
 constexpr const char* kCheckedLateQuery = R"(
 select attname from pg_catalog.pg_constraint join pg_catalog.pg_attribute on case
@@ -206,9 +203,7 @@ Sql<TableFacts> PostgresBackfilling::describe_table(const std::string& settings,
   facts.refers_to_itself = !all[3].empty();
   for (const Row& row : all[4]) facts.checked_late.insert(row[0]);
   for (const Row& row : all[5]) {
-    if (!statement.deletes && !statement.assigned.contains(row[0])) continue;
-    facts.cascades_to.insert(row[1]);
-    if (!row[2].empty()) facts.cascaded_triggers.push_back({row[2], row[3]});
+    if (statement.deletes || statement.assigned.contains(row[0])) facts.cascades_to.insert(row[1]);
   }
   return facts;
 }

@@ -25,19 +25,17 @@ constexpr const char* kReferencedQuery =
     "on coalesce(c.name = f.\"to\" collate nocase, c.pk > 0) "
     "where f.\"table\" = $1 collate nocase and (select foreign_keys from pragma_foreign_keys)";
 
-// Each referenced column ('' for the primary key), with the tables that foreign key actions can reach from it, whether
-// they delete there, and those tables' triggers. $2 is the verb.
-constexpr const char* kSqliteCascadesQuery = R"(
-with recursive refers (child, parent, origin, on_delete, on_update) as (
-    select lower(m.name), lower(f."table"), lower(coalesce(f."to", '')), f.on_delete, f.on_update
-    from sqlite_master m join pragma_foreign_key_list(m.name) f
-    where m.type = 'table' and (select foreign_keys from pragma_foreign_keys)),
-  reached (origin, changed, deletes) as (
-    select origin, child, $2 = 'delete' and on_delete = 'CASCADE' from refers
-    where parent = $1 and case $2 when 'delete' then on_delete else on_update end not in ('NO ACTION', 'RESTRICT')
-    union select reached.origin, child, deletes and on_delete = 'CASCADE' from refers join reached on parent = changed
-    where case when deletes then on_delete else on_update end not in ('NO ACTION', 'RESTRICT'))
-select origin, changed, deletes, name, sql from reached left join sqlite_master on type = 'trigger' and lower(tbl_name) = changed)";
+// Each referenced column ('' for the primary key), with the tables that foreign key actions can reach from it. $2 is
+// the verb.
+constexpr const char* kSqliteCascadesQuery =
+    "with recursive refers (child, parent, origin, on_delete, on_update) as (select lower(m.name), lower(f.\"table\"), "
+    "lower(coalesce(f.\"to\", '')), f.on_delete not in ('NO ACTION', 'RESTRICT'), "
+    "f.on_update not in ('NO ACTION', 'RESTRICT') from sqlite_master m join pragma_foreign_key_list(m.name) f "
+    "where m.type = 'table' and (select foreign_keys from pragma_foreign_keys)), "
+    "reached (origin, name) as (select origin, child from refers "
+    "where parent = $1 and case $2 when 'delete' then on_delete else on_update end "
+    "union select reached.origin, child from refers join reached on parent = name where on_delete or on_update) "
+    "select origin, name from reached";
 
 // A REAL does not always survive quote(), so it cannot be a cursor. Numbers sort before '', which lets an index skip
 // the texts.
@@ -52,12 +50,11 @@ Sql<bool> has_real_values(Connection& db, const std::string& table, const std::v
 }
 
 // The verb of CREATE TRIGGER is the first one in its text.
-void add_sqlite_trigger(const std::string& name, const std::string& sql, bool deletes,
-                        std::vector<TableFacts::Trigger>& fired) {
-  const migration::TokenList tokens(migration::Dialect::kSqlite, sql);
+void add_sqlite_trigger(const Row& row, bool deletes, TableFacts& facts) {
+  const migration::TokenList tokens(migration::Dialect::kSqlite, row[1]);
   std::size_t i = 0;
   while (i < tokens.size() && !tokens.is_any(i, {"INSERT", "UPDATE", "DELETE"})) ++i;
-  if (tokens[i].is(deletes ? "DELETE" : "UPDATE")) fired.push_back({name, sql, !tokens[i + 1].is("OF")});
+  if (tokens[i].is(deletes ? "DELETE" : "UPDATE")) facts.triggers.push_back({row[0], row[1], !tokens[i + 1].is("OF")});
 }
 
 // SQLite's primary keys may contain NULL.
@@ -118,15 +115,13 @@ Sql<TableFacts> SqliteBackfilling::describe_table(const std::string&, const migr
   const auto is_set = [&](const std::string& column) { return statement.assigned.contains(column); };
   for (const Row& row : (*all)[6]) {
     const bool changes = row[0].empty() ? std::ranges::any_of(primary, is_set) : is_set(row[0]);
-    if (!statement.deletes && !changes) continue;
-    facts.cascades_to.insert(row[1]);
-    if (!row[3].empty()) add_sqlite_trigger(row[3], row[4], row[2] == "1", facts.cascaded_triggers);
+    if (statement.deletes || changes) facts.cascades_to.insert(row[1]);
   }
   // Without an index of its own, the primary key is the rowid.
   facts.keys =
       SYZYGY_TRY(cursor_keys(db_, statement.table_sql, primary, !primary.empty() && (*all)[7].empty(), (*all)[3]));
 
-  for (const Row& row : (*all)[4]) add_sqlite_trigger(row[0], row[1], statement.deletes, facts.triggers);
+  for (const Row& row : (*all)[4]) add_sqlite_trigger(row, statement.deletes, facts);
   for (const Row& row : (*all)[5]) facts.checked_late.insert(row[0]);
   facts.refers_to_itself = !facts.checked_late.empty();
   return facts;

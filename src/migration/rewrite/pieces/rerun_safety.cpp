@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "migration/effects/operation_traits.h"
+#include "migration/schema/indirect_writes.h"
 #include "migration/schema/key_actions.h"
 #include "migration/sql/text/keywords.h"
 #include "migration/sql/uses/own_conditions.h"
@@ -28,17 +29,23 @@ struct FirstRun {
   std::set<std::string> derived_columns;               // those that triggers, keys or expressions set
 };
 
-void add_trigger_writes(const KnownTrigger& trigger, const Action& change, FirstRun& run) {
-  const bool is_of_own_table = same_object(trigger.table, change.object);
-  for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger.code)) {
-    const bool is_trigger_row = target.form == WriteTarget::Form::kTriggerRow;
-    const bool writes_own_table = target.table.name == change.object.name;
-    if (is_trigger_row ? is_of_own_table : writes_own_table)
-      run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
-    const bool is_own_update = writes_own_table && !target.inserts && (change.is<op::Update>() || !target.deletes);
-    if (target.table.name.empty() || is_own_update) continue;
-    run.written_by_triggers.insert(target.table.name);
-    run.tables.insert(target.table.name);
+void add_trigger_write(const WriteTarget& target, const Action& change, FirstRun& run) {
+  const bool writes_own_table = target.table.name == change.object.name;
+  if (writes_own_table || target.form == WriteTarget::Form::kTriggerRow)
+    run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
+  const bool is_own_update = writes_own_table && !target.inserts && (change.is<op::Update>() || !target.deletes);
+  if (target.table.name.empty() || is_own_update) return;
+  run.written_by_triggers.insert(target.table.name);
+  run.tables.insert(target.table.name);
+}
+
+void add_own_triggers(const Action& change, const Schema& schema, FirstRun& run) {
+  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) {
+    const op::CreateTrigger& events = trigger->definition;
+    const bool fires = change.is<op::Delete>() ? events.fires_on_delete : events.fires_on_update.has_value();
+    if (!fires || !trigger->fires_for_application()) continue;
+    for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger->code))
+      add_trigger_write(target, change, run);
   }
 }
 
@@ -57,28 +64,22 @@ void add_key_action(const KeyAction& action, const Action& change, FirstRun& run
   run.tables.insert(child.name);
 }
 
-FirstRun first_run_of(const Action& change, const Schema& schema) {
+FirstRun first_run_of(const std::string& statement, const Action& change, const Schema& schema) {
   FirstRun run;
   run.tables.insert(change.object.name);
   const bool deletes = change.is<op::Delete>();
   const std::vector<KeyAction> actions =
       deletes ? actions_of_delete(schema, change.object)
               : actions_of_update(schema, change.object, {columns_of(change).begin(), columns_of(change).end()});
-  for (const KeyAction& action : actions) {
-    add_key_action(action, change, run);
-    for (const KnownTrigger* trigger : schema.triggers().of(action.child->name)) {
-      if (action.fires(*trigger)) add_trigger_writes(*trigger, change, run);
-    }
-  }
+  for (const KeyAction& action : actions) add_key_action(action, change, run);
   run.cascades.erase(change.object.name);
-  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) {
-    const op::CreateTrigger& events = trigger->definition;
-    const bool fires = deletes ? events.fires_on_delete : events.fires_on_update.has_value();
-    if (fires && trigger->fires_for_application()) add_trigger_writes(*trigger, change, run);
-  }
+  add_own_triggers(change, schema, run);
+  const SqlReferences references = references_of(Dialect::kPostgres, statement);
+  for (const IndirectWrite& write : indirect_writes({change.object, deletes, references, actions}, schema.triggers()))
+    add_trigger_write(write.target, change, run);
   if (const KnownTable* const table = schema.find_table(change.object)) {
     for (const auto& [name, column] : table->columns) {
-      if (column.generated && (!deletes || !run.derived_columns.empty())) run.derived_columns.insert(name);
+      if (column.generated && !deletes) run.derived_columns.insert(name);
     }
   }
   return run;
@@ -153,7 +154,7 @@ bool updates_nothing_more(const std::string& statement, const Action& change, co
 
 std::string why_not_rerunnable(const std::string& statement, const Action& change,
                                const std::optional<UpdateText>& update, const Schema& schema) {
-  const FirstRun run = first_run_of(change, schema);
+  const FirstRun run = first_run_of(statement, change, schema);
   if (const std::string reader = indirect_reader(statement, run, schema); !reader.empty())
     return "it may change the result of " + reader + ", which it uses, so a second run could change further rows";
   if (!change.is<op::Delete>())

@@ -77,7 +77,9 @@ std::string obstacle_in_table(const Schema& schema, const Piece& piece) {
   const KnownTable* table = schema.find_table(name);
   if (table != nullptr && !table->children.empty() && !statement->only)
     return "other tables inherit from " + describe(name);
-  return without_advice(backfill_obstacle(BatchCandidate{schema, schema.triggers(), name, *statement}));
+  const BatchCandidate candidate{schema, schema.triggers(), name, *statement};
+  const std::string obstacle = backfill_obstacle(candidate);
+  return without_advice(obstacle.empty() ? backfill_doubt(candidate) : obstacle);
 }
 
 // A write between the last batch and this action would be neither changed by the one nor covered by the other.

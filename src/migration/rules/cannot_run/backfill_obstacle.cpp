@@ -6,6 +6,7 @@
 #include "base/join.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/indirect_writes.h"
 #include "migration/schema/key_actions.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/sql/editing/batch_key.h"
@@ -27,17 +28,10 @@ void add_keys(const Schema& schema, const KnownTable& table, BatchedTable& facts
   }
 }
 
-void add_cascades(const BatchCandidate& candidate, BatchedTable& facts) {
-  const std::vector<KeyAction> actions =
-      candidate.statement.deletes ? actions_of_delete(candidate.schema, candidate.table)
-                                  : actions_of_update(candidate.schema, candidate.table, candidate.statement.assigned);
-  for (const KeyAction& action : actions) {
-    facts.cascades_to.insert(action.child->name.name);
-    for (const KnownTrigger* trigger : candidate.triggers.of(action.child->name)) {
-      if (action.fires(*trigger) && !is_split_helper(trigger->name))
-        facts.cascaded_triggers.push_back({trigger->name, trigger->code});
-    }
-  }
+std::vector<KeyAction> key_actions_of(const BatchCandidate& candidate) {
+  return candidate.statement.deletes
+             ? actions_of_delete(candidate.schema, candidate.table)
+             : actions_of_update(candidate.schema, candidate.table, candidate.statement.assigned);
 }
 
 BatchedTable batched_table(const BatchCandidate& candidate) {
@@ -45,7 +39,7 @@ BatchedTable batched_table(const BatchCandidate& candidate) {
   BatchedTable facts;
   if (candidate.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
   if (const KnownTable* table = candidate.schema.find_table(name)) add_keys(candidate.schema, *table, facts);
-  add_cascades(candidate, facts);
+  for (const KeyAction& action : key_actions_of(candidate)) facts.cascades_to.insert(action.child->name.name);
   for (const KnownTrigger* trigger : candidate.triggers.of(name)) {
     const op::CreateTrigger& events = trigger->definition;
     const bool fires = candidate.statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
@@ -82,9 +76,21 @@ std::string obstacle_in_definitions(const BatchCandidate& candidate, const Batch
   return {};
 }
 
+// What `judge` says about the subject's statement; empty unless it is a PostgreSQL statement that can have batches.
+std::string judge_batches(const Subject& subject, std::string (*judge)(const BatchCandidate&)) {
+  const auto statement = read_batched(subject.dialect, subject.statement().text);
+  if (!statement || subject.dialect != Dialect::kPostgres) return {};
+  return judge(BatchCandidate{subject.schema, subject.triggers, subject.analyses[subject.index].actions.front().object,
+                              *statement, subject.script.backfill.value_or(BackfillMarker{}).by});
+}
+
 void check_backfill_obstacle(const Action& action, const Subject& subject, Report& report) {
   if (!is_backfill(subject) || &action != &subject.analyses[subject.index].actions.front()) return;
-  if (const std::string why = backfill_obstacle(subject); !why.empty()) report.add("cannot run in batches: " + why);
+  if (const std::string why = backfill_obstacle(subject); !why.empty()) {
+    report.add("cannot run in batches: " + why);
+  } else if (const std::string doubt = judge_batches(subject, backfill_doubt); !doubt.empty()) {
+    report.add("may give another result in batches: " + doubt);
+  }
 }
 
 }  // namespace
@@ -100,12 +106,21 @@ std::string backfill_obstacle(const BatchCandidate& candidate) {
   return knows_keys && !key ? key.error() : obstacle_in_definitions(candidate, facts);
 }
 
-std::string backfill_obstacle(const Subject& subject) {
-  const auto statement = read_batched(subject.dialect, subject.statement().text);
-  if (!statement || subject.dialect != Dialect::kPostgres) return {};
-  return backfill_obstacle(BatchCandidate{subject.schema, subject.triggers,
-                                          subject.analyses[subject.index].actions.front().object, *statement,
-                                          subject.script.backfill.value_or(BackfillMarker{}).by});
+std::string backfill_obstacle(const Subject& subject) { return judge_batches(subject, backfill_obstacle); }
+
+std::string backfill_doubt(const BatchCandidate& candidate) {
+  const BatchedStatement& statement = candidate.statement;
+  const std::vector<KeyAction> actions = key_actions_of(candidate);
+  BatchedTable facts;
+  for (const IndirectWrite& write :
+       indirect_writes({candidate.table, statement.deletes, statement.references, actions}, candidate.triggers)) {
+    if (write.target.table.name == candidate.table.name) {
+      return "the trigger " + write.trigger + " may change other rows of " + statement.table_sql +
+             ", so each batch would see the changes of the earlier ones. Remove the marker";
+    }
+    facts.cascades_to.insert(write.target.table.name);
+  }
+  return facts.cascades_to.empty() ? "" : obstacle_in_definitions(candidate, facts);
 }
 
 const Rule kBackfillObstacle{
@@ -117,7 +132,8 @@ const Rule kBackfillObstacle{
     .tables = Tables::kAny,
     .triggers =
         "A statement with -- syzygy:backfill on a table that has no key which stays unchanged, or whose triggers, "
-        "foreign keys or functions make one batch depend on another.",
+        "foreign keys or functions make one batch depend on another. `migrate` does not look at the routines that a "
+        "trigger calls, or at the triggers that a foreign key action fires.",
     .why =
         "`syzygy migrate` refuses the backfill only after the earlier migrations of the release have run. Even an "
         "accepted backfill differs from one statement: each batch sees other tables as they are at that moment, and "

@@ -33,14 +33,7 @@ std::string why_not_in_batches(const BatchedStatement& statement, const BatchedT
   return "";
 }
 
-std::vector<BatchedTable::Trigger> fired_triggers(const BatchedTable& table) {
-  std::vector<BatchedTable::Trigger> fired = table.triggers;
-  fired.insert(fired.end(), table.cascaded_triggers.begin(), table.cascaded_triggers.end());
-  return fired;
-}
-
-// A trigger that updates the statement's table may do so in the rows of a later batch, as a counter in a parent row
-// does.
+// A trigger that updates its own table may do so in the rows of a later batch, as a counter in a parent row does.
 std::string why_not_with_trigger(Dialect dialect, const BatchedStatement& statement,
                                  const BatchedTable::Trigger& trigger) {
   const auto is_own = [&](const WriteTarget& target) { return target.table.name == statement.table.name; };
@@ -58,7 +51,7 @@ std::string why_not_with_trigger(Dialect dialect, const BatchedStatement& statem
 
 std::string why_not_with_any_key(Dialect dialect, const BatchedStatement& statement, const BatchedTable& table) {
   std::string why = why_not_in_batches(statement, table);
-  for (const BatchedTable::Trigger& trigger : fired_triggers(table)) {
+  for (const BatchedTable::Trigger& trigger : table.triggers) {
     if (why.empty()) why = why_not_with_trigger(dialect, statement, trigger);
   }
   return why;
@@ -100,7 +93,7 @@ std::expected<std::vector<std::string>, std::string> choose_key(Dialect dialect,
 
 DefinitionCheck::DefinitionCheck(Dialect dialect, const BatchedStatement& statement, const BatchedTable& table)
     : dialect_(dialect), side_effects_(table.cascades_to), called_once_(statement.references.subquery_functions) {
-  for (const BatchedTable::Trigger& trigger : fired_triggers(table)) {
+  for (const BatchedTable::Trigger& trigger : table.triggers) {
     const SqlReferences references = references_of(dialect, trigger.code);
     for (const ObjectName& changed : references.changed) side_effects_.insert(changed.name);
   }

@@ -38,8 +38,7 @@ struct BatchedTable {
   bool refers_to_itself = false;       // by a foreign key, directly or through cascading deletes
   // The columns that a constraint compares between rows only when the statement or transaction ends.
   std::set<std::string> checked_late = {};
-  std::set<std::string> cascades_to = {};       // the tables that the statement may change through foreign key actions
-  std::vector<Trigger> cascaded_triggers = {};  // those of these tables that the actions fire
+  std::set<std::string> cascades_to = {};  // the tables that the statement may change through foreign key actions
 };
 
 // A relation or function that a statement refers to.

@@ -85,11 +85,8 @@ class DeleteJudge {
       : deletion_(deletion), table_(view(child(deletion, "relation"), "relname")), cascades_(cascades) {}
 
   bool is_settled() && {
-    deletion_.walk([&](std::string_view key, const JsonValue& node) {
-      const auto table = key == "RangeVar" ? cascades_.find(postgres::text(node, "relname")) : cascades_.end();
-      if (table != cascades_.end()) cleared_.insert(table->second.cleared.begin(), table->second.cleared.end());
-      return true;
-    });
+    note_cleared_columns(child(deletion_, "withClause"));
+    note_cleared_columns(list(deletion_, "usingClause"));
     for (const JsonValue& item : list(child(deletion_, "withClause"), "ctes")) {
       const JsonValue& with = child(item, "CommonTableExpr");
       if (!reads_deleted_rows(with)) continue;
@@ -97,7 +94,10 @@ class DeleteJudge {
       const bool shrinks = is_shrinking_query(query_of(with, "ctequery"));
       with_queries_[postgres::text(with, "ctename")] = shrinks;
     }
-    const auto is_safe = [&](const JsonValue& part) {
+    // A table within one part of the condition is not visible in another, which may use a column of the same name.
+    const auto is_safe = [this, cleared_everywhere = cleared_](const JsonValue& part) {
+      cleared_ = cleared_everywhere;
+      note_cleared_columns(part);
       return keeps_one_of_each_group(part) || is_shrinking_condition(part);
     };
     return are_shrinking_sources(list(deletion_, "usingClause")) &&
@@ -109,6 +109,14 @@ class DeleteJudge {
     return has_node(tree, "RangeVar", [&](const JsonValue& range) {
       const std::string name = postgres::text(range, "relname");
       return name == table_ || cascades_.contains(name) || with_queries_.contains(name);
+    });
+  }
+
+  void note_cleared_columns(const JsonValue& tree) {
+    tree.walk([&](std::string_view key, const JsonValue& node) {
+      const auto table = key == "RangeVar" ? cascades_.find(postgres::text(node, "relname")) : cascades_.end();
+      if (table != cascades_.end()) cleared_.insert(table->second.cleared.begin(), table->second.cleared.end());
+      return true;
     });
   }
 
