@@ -46,72 +46,135 @@ bool writes_only_own_parent(const std::string& code, const WriteTarget& write, c
   return signs == "=" && compared == std::set{key.columns.front(), key.definition.target_columns.front()};
 }
 
-bool may_notice(const RowChangeFacts& change, const WriteTarget& write) {
-  if (write.table.name.empty()) return false;
-  const SqlReferences& references = change.references;
-  const bool names_table = write.table.name == change.table.name ||
-                           std::ranges::count(references.read, write.table.name, &ObjectName::name) > 0;
-  const auto is_used = [&](const std::string& column) { return references.words.contains(column); };
-  return !names_table || write.inserts || write.deletes || references.whole_rows || !references.changed_row.empty() ||
-         std::ranges::any_of(write.assigned, is_used);
+// Whether the statement uses a view or a routine of the migrations, which may read any column.
+bool hides_reads(const SqlReferences& references, const Schema& schema, const KnownTriggers& triggers) {
+  const auto is_view = [&](const ObjectName& relation) { return schema.kind_of(relation) == ObjectKind::kView; };
+  const auto has_body = [&](const std::string& routine) { return !triggers.body_of(routine).empty(); };
+  return std::ranges::any_of(references.read, is_view) || std::ranges::any_of(references.functions, has_body);
+}
+
+WriteTarget write_of(const KeyAction& action) {
+  if (action.deletes_child()) return {.table = action.child->name, .deletes = true};
+  return {.table = action.child->name, .updates = true, .assigned = action.key->columns};
 }
 
 class IndirectWriteSearch {
  public:
-  IndirectWriteSearch(const RowChangeFacts& change, const KnownTriggers& triggers)
-      : change_(change), triggers_(triggers) {}
+  IndirectWriteSearch(const RowChangeFacts& change, const Schema& schema, const KnownTriggers& triggers)
+      : change_(change),
+        schema_(schema),
+        triggers_(triggers),
+        hides_reads_(hides_reads(change.references, schema, triggers)) {}
 
   void add_own_triggers() {
-    for (const KnownTrigger* trigger : fired_on(change_.table, change_.deletes)) add_called_routines(*trigger);
-  }
-
-  void add_triggers_of(const KeyAction& action) {
-    const bool parent_is_deleted = action.on_delete && same_object(action.key->other, change_.table);
-    for (const KnownTrigger* trigger : fired_on(action.child->name, action.deletes_child())) {
-      for (WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
-        const bool finds_no_row = parent_is_deleted && write.table.name == change_.table.name &&
-                                  writes_only_own_parent(trigger->code, write, *action.key);
-        if (!finds_no_row) add(*trigger, std::move(write));
+    const WriteTarget own{.table = change_.table, .updates = !change_.deletes, .deletes = change_.deletes};
+    for (const KnownTrigger* trigger : fired_by(own)) {
+      for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
+        if (!write.table.name.empty() && write.table.name != change_.table.name) follow(*trigger, write);
       }
       add_called_routines(*trigger);
     }
   }
 
+  void add_triggers_of(const KeyAction& action) {
+    const bool parent_is_deleted = action.on_delete && same_object(action.key->other, change_.table);
+    add_triggers_fired_by(write_of(action), parent_is_deleted ? action.key : nullptr);
+  }
+
   std::vector<IndirectWrite> writes() && { return std::move(writes_); }
 
  private:
-  [[nodiscard]] std::vector<const KnownTrigger*> fired_on(const ObjectName& table, bool deletes) const {
-    std::vector<const KnownTrigger*> fired = triggers_.of(table);
+  [[nodiscard]] std::vector<const KnownTrigger*> fired_by(const WriteTarget& write) const {
+    std::vector<const KnownTrigger*> fired = triggers_.of(write.table);
     std::erase_if(fired, [&](const KnownTrigger* trigger) {
       const op::CreateTrigger& events = trigger->definition;
-      const bool has_event = deletes ? events.fires_on_delete : events.fires_on_update.has_value();
+      const bool has_event = (write.inserts && events.fires_on_insert) || (write.deletes && events.fires_on_delete) ||
+                             (write.updates && events.fires_on_update.has_value());
       return !has_event || !trigger->fires_for_application() || is_split_helper(trigger->name);
     });
     return fired;
   }
 
+  // `to_deleted_row` is the key by which the trigger's row refers to one that the statement deletes, or null.
+  void add_trigger(const KnownTrigger& trigger, const KnownConstraint* to_deleted_row) {
+    if (!seen_.emplace(&trigger, to_deleted_row).second) return;
+    for (WriteTarget& write : write_targets(Dialect::kPostgres, trigger.code)) {
+      if (write.form == WriteTarget::Form::kTriggerRow) write.table = trigger.table;
+      const bool finds_no_row = to_deleted_row != nullptr && write.table.name == change_.table.name &&
+                                writes_only_own_parent(trigger.code, write, *to_deleted_row);
+      if (!finds_no_row) add(trigger, write);
+    }
+    add_called_routines(trigger);
+  }
+
   void add_called_routines(const KnownTrigger& trigger) {
     for (const std::string& body : called_bodies(trigger.code, triggers_)) {
-      for (WriteTarget& write : write_targets(Dialect::kPostgres, body)) add(trigger, std::move(write));
+      for (const WriteTarget& write : write_targets(Dialect::kPostgres, body)) add(trigger, write);
     }
   }
 
-  void add(const KnownTrigger& trigger, WriteTarget write) {
-    if (may_notice(change_, write)) writes_.push_back({.trigger = trigger.name, .target = std::move(write)});
+  void add(const KnownTrigger& trigger, const WriteTarget& write) {
+    if (write.table.name.empty()) return;
+    note(trigger, write);
+    if (write.form != WriteTarget::Form::kTriggerRow) follow(trigger, write);
+  }
+
+  // Adds the triggers and the key actions that a write of `writer` sets off.
+  void follow(const KnownTrigger& writer, const WriteTarget& write) {
+    add_triggers_fired_by(write);
+    const std::vector<KeyAction> actions =
+        write.deletes ? actions_of_delete(schema_, write.table)
+                      : actions_of_update(schema_, write.table, {write.assigned.begin(), write.assigned.end()});
+    for (const KeyAction& action : actions) {
+      note(writer, write_of(action));
+      add_triggers_fired_by(write_of(action));
+    }
+  }
+
+  void add_triggers_fired_by(const WriteTarget& write, const KnownConstraint* to_deleted_row = nullptr) {
+    for (const KnownTrigger* trigger : fired_by(write)) add_trigger(*trigger, to_deleted_row);
+  }
+
+  void note(const KnownTrigger& trigger, const WriteTarget& write) {
+    if (may_notice(write)) writes_.push_back({.trigger = trigger.name, .target = write});
+  }
+
+  [[nodiscard]] bool may_notice(const WriteTarget& write) const {
+    const SqlReferences& references = change_.references;
+    const bool names_table = write.table.name == change_.table.name ||
+                             std::ranges::count(references.read, write.table.name, &ObjectName::name) > 0;
+    const bool shows_columns = names_table && !hides_reads_ && !references.whole_rows && references.changed_row.empty();
+    const auto is_used = [&](const std::string& column) { return references.words.contains(column); };
+    return !shows_columns || write.inserts || write.deletes || std::ranges::any_of(write.assigned, is_used) ||
+           std::ranges::any_of(generated_columns(schema_, write.table), is_used);
   }
 
   const RowChangeFacts& change_;
+  const Schema& schema_;
   const KnownTriggers& triggers_;
+  bool hides_reads_;
+  std::set<std::pair<const KnownTrigger*, const KnownConstraint*>> seen_;
   std::vector<IndirectWrite> writes_;
 };
 
 }  // namespace
 
-std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const KnownTriggers& triggers) {
-  IndirectWriteSearch search(change, triggers);
+std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
+                                           const KnownTriggers& triggers) {
+  IndirectWriteSearch search(change, schema, triggers);
   search.add_own_triggers();
   for (const KeyAction& action : change.key_actions) search.add_triggers_of(action);
   return std::move(search).writes();
+}
+
+std::set<std::string> generated_columns(const Schema& schema, const ObjectName& table) {
+  std::set<std::string> generated;
+  if (const KnownTable* const known = schema.find_table(table)) {
+    for (const auto& [name, column] : known->columns) {
+      if (column.generated) generated.insert(name);
+    }
+  }
+  return generated;
 }
 
 }  // namespace syzygy::migration

@@ -1,9 +1,10 @@
 // indirect_writes.h - what an UPDATE or a DELETE may write through code beyond its own table's trigger functions. Pure.
 //
-// That code is the routines which those functions call, and the triggers which foreign key actions fire. It is read as
-// tokens, so each result is a guess.
+// That code is the routines which those functions call, and the triggers which foreign key actions and the writes of
+// other triggers fire. It is read as tokens, so each result is a guess.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,11 +23,15 @@ struct RowChangeFacts {
 
 struct IndirectWrite {
   std::string trigger;
-  WriteTarget target;
+  WriteTarget target;  // it has a table, even for an assignment to NEW
 };
 
 // Leaves out what the statement cannot notice: a write to the very row that it deletes, and an update of columns that
-// it does not use in a table that it names.
-std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const KnownTriggers& triggers);
+// it does not use in a table that it reads only by name.
+std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
+                                           const KnownTriggers& triggers);
+
+// Any update of a row may change these too.
+std::set<std::string> generated_columns(const Schema& schema, const ObjectName& table);
 
 }  // namespace syzygy::migration

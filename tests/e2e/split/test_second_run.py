@@ -45,6 +45,55 @@ CREATE FUNCTION removed() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN
 CREATE TRIGGER removed AFTER DELETE ON items FOR EACH ROW EXECUTE FUNCTION removed();
 """
 UNNOTICED = ("DELETE FROM carts WHERE touched < '2020-01-01'", "DELETE FROM carts WHERE owner IN (SELECT id FROM owners WHERE banned)")
+NODES = """
+CREATE TABLE nodes (id int PRIMARY KEY, parent int, children int DEFAULT 1, archived bool DEFAULT false, orphaned bool DEFAULT false);
+INSERT INTO nodes (id, parent) SELECT n, nullif(n - 1, 0) FROM generate_series(1, 5) AS n;
+UPDATE nodes SET children = 0 WHERE id = 5; UPDATE nodes SET orphaned = true WHERE id = 1;
+CREATE TABLE edges (node int REFERENCES nodes ON DELETE CASCADE, parent int);
+INSERT INTO edges VALUES (2, 1), (3, 2), (4, 3), (5, 4);
+CREATE TABLE tallies (id int PRIMARY KEY, children int, hidden bool DEFAULT false);
+INSERT INTO tallies (id, children) VALUES (1, 1), (2, 1), (3, 1), (4, 1), (5, 0);
+"""
+SELF_KEY = "ALTER TABLE nodes ADD FOREIGN KEY (parent) REFERENCES nodes ON DELETE SET NULL;"
+
+
+def trigger(event, table, code):
+    return (
+        f"CREATE FUNCTION on_{table}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {code}; RETURN NEW; END';"
+        f"CREATE TRIGGER on_{table} {event} ON {table} FOR EACH ROW EXECUTE FUNCTION on_{table}();"
+    )
+
+
+UNCOUNT = "UPDATE {} SET children = children - 1 WHERE id = OLD.parent"
+TALLY = trigger("AFTER DELETE", "edges", UNCOUNT.format("tallies"))
+TALLIED = "DELETE FROM nodes WHERE id IN (SELECT t.id FROM tallies t {})"
+# What the schema adds to NODES, and a statement that reads its own effect through it.
+HIDDEN_COUNTERS = (
+    (
+        "ALTER TABLE nodes ADD is_leaf bool GENERATED ALWAYS AS (children = 0) STORED;"
+        + trigger("AFTER DELETE", "edges", UNCOUNT.format("nodes")),
+        "DELETE FROM nodes WHERE is_leaf",
+    ),
+    ("ALTER TABLE tallies ADD is_leaf bool GENERATED ALWAYS AS (children = 0) STORED;" + TALLY, TALLIED.format("WHERE is_leaf")),
+    (
+        "CREATE VIEW leaves AS SELECT id FROM tallies WHERE children = 0;" + TALLY,
+        TALLIED.format("JOIN leaves l ON l.id = t.id WHERE NOT hidden"),
+    ),
+    (
+        TALLY + trigger("AFTER UPDATE", "tallies", "UPDATE nodes SET children = NEW.children WHERE id = NEW.id"),
+        "DELETE FROM nodes WHERE children = 0",
+    ),
+    (
+        TALLY + trigger("BEFORE UPDATE", "tallies", "NEW.hidden := NEW.children = 0"),
+        TALLIED.format("WHERE hidden OR t.id = 5"),
+    ),
+    (SELF_KEY + "ALTER TABLE nodes ADD is_root bool GENERATED ALWAYS AS (parent IS NULL) STORED;", "DELETE FROM nodes WHERE is_root"),
+    (SELF_KEY + trigger("BEFORE UPDATE", "nodes", "NEW.orphaned := NEW.parent IS NULL"), "DELETE FROM nodes WHERE orphaned"),
+    (
+        trigger("AFTER UPDATE", "nodes", f"IF NEW.archived > OLD.archived THEN {UNCOUNT.format('nodes')}; END IF"),
+        "UPDATE nodes SET archived = true WHERE children = 0",
+    ),
+)
 RECODE = "UPDATE countries SET code = country || '!' FROM cities WHERE country_id = countries.id;\n"
 RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
 SAFE = (
@@ -66,7 +115,6 @@ SAFE = (
     "DELETE FROM prices WHERE id NOT IN (SELECT about FROM notes WHERE about IS NOT NULL)",
     "DELETE FROM prices WHERE NOT EXISTS (SELECT FROM notes WHERE about = prices.id)"
     " AND id NOT IN (SELECT about FROM generate_series(3, 4) about)",
-    "DELETE FROM prices WHERE gross = 20",
     "UPDATE prices SET is_old = true WHERE NOT is_old AND id NOT IN (SELECT max(id) FROM prices GROUP BY product)",
     "UPDATE prices a SET cents = b.product FROM prices b WHERE b.id = a.parent",
 )
@@ -106,9 +154,9 @@ UNSAFE = (
 class SecondRun(StepsTest):
     settings = SECOND_FORMAT
 
-    def second_run_changes_rows(self, project, statement):
+    def second_run_changes_rows(self, project, statement, table="prices"):
         with psycopg.connect(project.env["DATABASE_URL"]) as session, session.transaction(force_rollback=True):
-            first, second = [(session.execute(statement), session.execute("TABLE prices ORDER BY id").fetchall())[1] for _ in range(2)]
+            first, second = [(session.execute(statement), session.execute(f"TABLE {table} ORDER BY id").fetchall())[1] for _ in range(2)]
         return first != second
 
     def test_only_what_is_safe_runs_in_both_stages(self):
@@ -147,7 +195,7 @@ class SecondRun(StepsTest):
     def test_only_check_stops_batches_that_read_a_counter_of_their_cascade(self):
         project = self.started(base=PRICES.replace(" REFERENCES prices ON DELETE SET NULL);", ");"))
         (project.root / SOURCE).write_text("-- syzygy:backfill\nDELETE FROM prices WHERE followers = 0;\n")
-        self.ends(65, project.run("check"), "the trigger unfollow may change other rows")
+        self.ends(65, project.run("check"), "the trigger unfollow may change other rows", "no batch changes what a later one")
         self.deploy(project)  # it is a guess, and 0.6.0 ran such backfills
 
     def test_triggers_that_the_statement_cannot_notice_leave_it_in_batches(self):
@@ -162,6 +210,24 @@ class SecondRun(StepsTest):
         project = self.started(base=CARTS)
         (project.root / SOURCE).write_text("DELETE FROM carts WHERE owner IN (SELECT id FROM owners WHERE items < 3);\n")
         self.ends(65, project.run("split", SOURCE, "--stage", "both"), "may change the result of table owners")
+
+    def test_a_statement_that_reads_a_hidden_counter_runs_neither_twice_nor_in_batches(self):
+        for additions, statement in HIDDEN_COUNTERS:
+            with self.subTest(additions):
+                project = self.started(base=NODES + additions)
+                self.assertTrue(self.second_run_changes_rows(project, statement, "nodes"))
+                (project.root / SOURCE).write_text(f"{statement};\n")
+                self.ends(65, project.run("split", SOURCE, "--stage", "both"), "second run")
+                (project.root / SOURCE).write_text(f"-- syzygy:backfill\n{statement};\n")
+                self.ends(65, project.run("check"), "backfill-obstacle")
+
+    def test_neither_lint_nor_split_proposes_batches_that_check_stops(self):
+        recount = "CREATE FUNCTION recount(int) RETURNS void LANGUAGE sql AS 'UPDATE nodes SET children = 0 WHERE id = $1';"
+        project = self.started(base=NODES + recount + trigger("AFTER UPDATE OF archived", "nodes", "PERFORM recount(NEW.parent)"))
+        (project.root / SOURCE).write_text("UPDATE nodes SET archived = children = 0;\n")
+        self.assertIn("Run it from a script", project.run("lint").out)
+        split = project.run("split", SOURCE, "--stage", "post_deploy")
+        self.ends(0, split, "cannot run in batches: the trigger on_nodes may change other rows")
 
     def test_check_offers_it_only_then(self):
         project = self.started(base=PRICES)

@@ -27,12 +27,16 @@ struct FirstRun {
   std::map<std::string, CascadingReference> cascades;  // see deletes_nothing_more()
   std::set<std::string> written_by_triggers;           // other tables
   std::set<std::string> derived_columns;               // those that triggers, keys or expressions set
+  std::set<std::string> set_in_other_rows;             // those of them that may change in rows that it does not select
 };
 
-void add_trigger_write(const WriteTarget& target, const Action& change, FirstRun& run) {
+void add_trigger_write(const WriteTarget& target, const Action& change, const Schema& schema, FirstRun& run) {
   const bool writes_own_table = target.table.name == change.object.name;
-  if (writes_own_table || target.form == WriteTarget::Form::kTriggerRow)
-    run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
+  if (target.table.name.empty()) run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
+  if (writes_own_table && !target.assigned.empty()) {
+    run.set_in_other_rows.insert(target.assigned.begin(), target.assigned.end());
+    run.set_in_other_rows.merge(generated_columns(schema, change.object));
+  }
   const bool is_own_update = writes_own_table && !target.inserts && (change.is<op::Update>() || !target.deletes);
   if (target.table.name.empty() || is_own_update) return;
   run.written_by_triggers.insert(target.table.name);
@@ -45,11 +49,11 @@ void add_own_triggers(const Action& change, const Schema& schema, FirstRun& run)
     const bool fires = change.is<op::Delete>() ? events.fires_on_delete : events.fires_on_update.has_value();
     if (!fires || !trigger->fires_for_application()) continue;
     for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger->code))
-      add_trigger_write(target, change, run);
+      add_trigger_write(target, change, schema, run);
   }
 }
 
-void add_key_action(const KeyAction& action, const Action& change, FirstRun& run) {
+void add_key_action(const KeyAction& action, const Action& change, const Schema& schema, FirstRun& run) {
   const KnownConstraint& key = *action.key;
   const ObjectName& child = action.child->name;
   const bool clears = action.on_delete && key.on_delete == "SET NULL" && !same_object(child, change.object);
@@ -59,8 +63,10 @@ void add_key_action(const KeyAction& action, const Action& change, FirstRun& run
   CascadingReference& reference = run.cascades[child.name];
   reference.column = is_only_reference ? key.columns.front() : "";
   reference.referenced = is_only_reference ? referenced.front() : "";
-  if (!action.deletes_child())
-    (clears ? reference.cleared : run.derived_columns).insert(key.columns.begin(), key.columns.end());
+  if (!action.deletes_child()) {
+    (clears ? reference.cleared : run.set_in_other_rows).insert(key.columns.begin(), key.columns.end());
+    run.set_in_other_rows.merge(generated_columns(schema, child));
+  }
   run.tables.insert(child.name);
 }
 
@@ -71,17 +77,15 @@ FirstRun first_run_of(const std::string& statement, const Action& change, const 
   const std::vector<KeyAction> actions =
       deletes ? actions_of_delete(schema, change.object)
               : actions_of_update(schema, change.object, {columns_of(change).begin(), columns_of(change).end()});
-  for (const KeyAction& action : actions) add_key_action(action, change, run);
+  for (const KeyAction& action : actions) add_key_action(action, change, schema, run);
   run.cascades.erase(change.object.name);
   add_own_triggers(change, schema, run);
   const SqlReferences references = references_of(Dialect::kPostgres, statement);
-  for (const IndirectWrite& write : indirect_writes({change.object, deletes, references, actions}, schema.triggers()))
-    add_trigger_write(write.target, change, run);
-  if (const KnownTable* const table = schema.find_table(change.object)) {
-    for (const auto& [name, column] : table->columns) {
-      if (column.generated && !deletes) run.derived_columns.insert(name);
-    }
-  }
+  const RowChangeFacts facts{change.object, deletes, references, actions};
+  for (const IndirectWrite& write : indirect_writes(facts, schema, schema.triggers()))
+    add_trigger_write(write.target, change, schema, run);
+  run.derived_columns.insert(run.set_in_other_rows.begin(), run.set_in_other_rows.end());
+  if (!deletes) run.derived_columns.merge(generated_columns(schema, change.object));
   return run;
 }
 
@@ -157,10 +161,13 @@ std::string why_not_rerunnable(const std::string& statement, const Action& chang
   const FirstRun run = first_run_of(statement, change, schema);
   if (const std::string reader = indirect_reader(statement, run, schema); !reader.empty())
     return "it may change the result of " + reader + ", which it uses, so a second run could change further rows";
-  if (!change.is<op::Delete>())
-    return update && updates_nothing_more(statement, change, *update, run) ? "" : kBuildsOnFirstRun;
-  const std::vector<std::string> derived(run.derived_columns.begin(), run.derived_columns.end());
-  if (deletes_nothing_more(statement, run.cascades) && !has_any_name(statement, derived)) return {};
+  const std::vector<std::string> set_elsewhere(run.set_in_other_rows.begin(), run.set_in_other_rows.end());
+  if (!change.is<op::Delete>()) {
+    if (!update || !updates_nothing_more(statement, change, *update, run)) return kBuildsOnFirstRun;
+    if (!has_any_name(update->tail, set_elsewhere)) return {};
+    return "its triggers or foreign keys change what its condition reads, so a second run could change further rows";
+  }
+  if (deletes_nothing_more(statement, run.cascades) && !has_any_name(statement, set_elsewhere)) return {};
   return "the rows that it selects depend on rows that it deletes, so a second run could delete further rows";
 }
 

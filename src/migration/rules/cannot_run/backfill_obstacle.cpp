@@ -88,7 +88,7 @@ void check_backfill_obstacle(const Action& action, const Subject& subject, Repor
   if (!is_backfill(subject) || &action != &subject.analyses[subject.index].actions.front()) return;
   if (const std::string why = backfill_obstacle(subject); !why.empty()) {
     report.add("cannot run in batches: " + why);
-  } else if (const std::string doubt = judge_batches(subject, backfill_doubt); !doubt.empty()) {
+  } else if (const std::string doubt = backfill_doubt(subject); !doubt.empty()) {
     report.add("may give another result in batches: " + doubt);
   }
 }
@@ -112,8 +112,8 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
   const BatchedStatement& statement = candidate.statement;
   const std::vector<KeyAction> actions = key_actions_of(candidate);
   BatchedTable facts;
-  for (const IndirectWrite& write :
-       indirect_writes({candidate.table, statement.deletes, statement.references, actions}, candidate.triggers)) {
+  const RowChangeFacts change{candidate.table, statement.deletes, statement.references, actions};
+  for (const IndirectWrite& write : indirect_writes(change, candidate.schema, candidate.triggers)) {
     if (write.target.table.name == candidate.table.name) {
       return "the trigger " + write.trigger + " may change other rows of " + statement.table_sql +
              ", so each batch would see the changes of the earlier ones. Remove the marker";
@@ -123,19 +123,25 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
   return facts.cascades_to.empty() ? "" : obstacle_in_definitions(candidate, facts);
 }
 
+std::string backfill_doubt(const Subject& subject) { return judge_batches(subject, backfill_doubt); }
+
 const Rule kBackfillObstacle{
     .id = "backfill-obstacle",
     .title = "A backfill cannot run in batches",
     .group = HazardGroup::kCannotWork,
     .severity = Severity::kError,
     .consequence = Consequence::kCannotRun,
+    .ruling = {.if_yes = "if you have seen your database accept this backfill, and no batch changes what a later one "
+                         "selects, run it as written"},
     .tables = Tables::kAny,
     .triggers =
         "A statement with -- syzygy:backfill on a table that has no key which stays unchanged, or whose triggers, "
-        "foreign keys or functions make one batch depend on another. `migrate` does not look at the routines that a "
-        "trigger calls, or at the triggers that a foreign key action fires.",
+        "foreign keys or functions make one batch depend on another. This includes the routines that a trigger calls, "
+        "and the triggers that a foreign key action or another trigger fires.",
     .why =
-        "`syzygy migrate` refuses the backfill only after the earlier migrations of the release have run. Even an "
+        "`syzygy migrate` refuses the backfill only after the earlier migrations of the release have run. It does not "
+        "look at those further routines and triggers, through which a batch can change the rows of a later one. Even "
+        "an "
         "accepted backfill differs from one statement: each batch sees other tables as they are at that moment, and "
         "statement triggers fire once per batch. Dynamic SQL in a trigger or function is not inspected.",
     .safe =

@@ -24,5 +24,6 @@ std::string backfill_obstacle(const Subject& subject);
 
 // Why batches may give another result, although the applier would run them, and what to do. See indirect_writes.h.
 std::string backfill_doubt(const BatchCandidate& candidate);
+std::string backfill_doubt(const Subject& subject);
 
 }  // namespace syzygy::migration

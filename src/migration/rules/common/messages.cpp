@@ -73,7 +73,8 @@ Report::Entry with_batches_advice(std::string message, const Subject& subject) {
       "for one range of rows at a time, in the same stage; " + std::string(kBatchesCommit) + ".";
   if (subject.in_body || !read_batched(subject.dialect, statement.text))
     return {std::move(message), "Rewrite it as a plain UPDATE that -- syzygy:backfill accepts, or run it " + by_hand};
-  if (!backfill_obstacle(subject).empty()) return {std::move(message), "Run it from a script, " + by_hand};
+  if (!backfill_obstacle(subject).empty() || !backfill_doubt(subject).empty())
+    return {std::move(message), "Run it from a script, " + by_hand};
   return {.message = std::move(message),
           .safe_in_stage = [sql = ignores_of_late_update(subject) + statement.text](std::optional<Stage> stage) {
             return as_backfill(sql, stage);

@@ -154,7 +154,8 @@ std::optional<Fix> way_to_overrule(const Objection& objection) {
   if (objection.fails_on_any_row) return std::nullopt;
   if (objection.consequence == Consequence::kBlocksTable)
     return ignore_fix(objection, "if the lock is acceptable, let the application's queries wait");
-  if (objection.consequence == Consequence::kCannotRun)
+  // The database also accepts batches that change each other's rows, so its acceptance proves nothing here.
+  if (objection.consequence == Consequence::kCannotRun && objection.rule != kBackfillObstacle.id)
     return ignore_fix(objection, "if you have seen your database accept this migration, run the statement as written");
   return ignore_fix(objection, find_rule(objection.rule)->ruling.if_yes);
 }
