@@ -10,18 +10,17 @@
 namespace syzygy::migration {
 namespace {
 
-// The bodies of the routines that the code calls, at any depth.
-std::vector<std::string> called_bodies(const std::string& code, const KnownTriggers& triggers) {
+// The bodies of the routines that the caller calls, at any depth.
+std::vector<std::string> called_bodies(const SqlReferences& caller, const KnownTriggers& triggers) {
   std::vector<std::string> bodies;
   std::set<std::string> seen;
-  const auto add_calls_of = [&](const std::string& caller) {
-    const std::set<std::string> called = references_of(Dialect::kPostgres, caller).functions;
-    for (const std::string& routine : called) {
+  const auto add_calls_of = [&](const SqlReferences& references) {
+    for (const std::string& routine : references.functions) {
       if (seen.insert(routine).second) bodies.push_back(triggers.body_of(routine));
     }
   };
-  add_calls_of(code);
-  for (std::size_t read = 0; read < bodies.size();) add_calls_of(bodies[read++]);
+  add_calls_of(caller);
+  for (std::size_t read = 0; read < bodies.size();) add_calls_of(references_of(Dialect::kPostgres, bodies[read++]));
   return bodies;
 }
 
@@ -46,11 +45,12 @@ bool writes_only_own_parent(const std::string& code, const WriteTarget& write, c
   return signs == "=" && compared == std::set{key.columns.front(), key.definition.target_columns.front()};
 }
 
-// Whether the statement uses a view or a routine of the migrations, which may read any column.
+// Whether the statement reads tables through a view or a routine, which may use any of their columns.
 bool hides_reads(const SqlReferences& references, const Schema& schema, const KnownTriggers& triggers) {
   const auto is_view = [&](const ObjectName& relation) { return schema.kind_of(relation) == ObjectKind::kView; };
-  const auto has_body = [&](const std::string& routine) { return !triggers.body_of(routine).empty(); };
-  return std::ranges::any_of(references.read, is_view) || std::ranges::any_of(references.functions, has_body);
+  const auto reads = [](const std::string& body) { return !references_of(Dialect::kPostgres, body).read.empty(); };
+  return std::ranges::any_of(references.read, is_view) ||
+         std::ranges::any_of(called_bodies(references, triggers), reads);
 }
 
 WriteTarget write_of(const KeyAction& action) {
@@ -67,7 +67,10 @@ class IndirectWriteSearch {
         hides_reads_(hides_reads(change.references, schema, triggers)) {}
 
   void add_own_triggers() {
-    const WriteTarget own{.table = change_.table, .updates = !change_.deletes, .deletes = change_.deletes};
+    const WriteTarget own{.table = change_.table,
+                          .updates = !change_.deletes,
+                          .deletes = change_.deletes,
+                          .assigned = {change_.assigned.begin(), change_.assigned.end()}};
     for (const KnownTrigger* trigger : fired_by(own)) {
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
         if (!write.table.name.empty() && write.table.name != change_.table.name) follow(*trigger, write);
@@ -77,38 +80,44 @@ class IndirectWriteSearch {
   }
 
   void add_triggers_of(const KeyAction& action) {
-    const bool parent_is_deleted = action.on_delete && same_object(action.key->other, change_.table);
-    add_triggers_fired_by(write_of(action), parent_is_deleted ? action.key : nullptr);
+    add_triggers_fired_by(write_of(action), action.on_delete ? action.key : nullptr);
   }
 
   std::vector<IndirectWrite> writes() && { return std::move(writes_); }
 
  private:
+  [[nodiscard]] bool fires(const op::CreateTrigger& trigger, const WriteTarget& write) const {
+    if ((write.inserts && trigger.fires_on_insert) || (write.deletes && trigger.fires_on_delete)) return true;
+    if (!write.updates || !trigger.fires_on_update) return false;
+    if (trigger.fires_on_update->empty() || write.assigned.empty()) return true;
+    const std::set<std::string> generated = generated_columns(schema_, write.table);
+    return std::ranges::any_of(*trigger.fires_on_update, [&](const std::string& column) {
+      return std::ranges::count(write.assigned, column) > 0 || generated.contains(column);
+    });
+  }
+
   [[nodiscard]] std::vector<const KnownTrigger*> fired_by(const WriteTarget& write) const {
     std::vector<const KnownTrigger*> fired = triggers_.of(write.table);
     std::erase_if(fired, [&](const KnownTrigger* trigger) {
-      const op::CreateTrigger& events = trigger->definition;
-      const bool has_event = (write.inserts && events.fires_on_insert) || (write.deletes && events.fires_on_delete) ||
-                             (write.updates && events.fires_on_update.has_value());
-      return !has_event || !trigger->fires_for_application() || is_split_helper(trigger->name);
+      return !fires(trigger->definition, write) || !trigger->fires_for_application() || is_split_helper(trigger->name);
     });
     return fired;
   }
 
-  // `to_deleted_row` is the key by which the trigger's row refers to one that the statement deletes, or null.
+  // `to_deleted_row` is the key by which the trigger's row refers to one that is being deleted, or null.
   void add_trigger(const KnownTrigger& trigger, const KnownConstraint* to_deleted_row) {
     if (!seen_.emplace(&trigger, to_deleted_row).second) return;
     for (WriteTarget& write : write_targets(Dialect::kPostgres, trigger.code)) {
-      if (write.form == WriteTarget::Form::kTriggerRow) write.table = trigger.table;
-      const bool finds_no_row = to_deleted_row != nullptr && write.table.name == change_.table.name &&
+      const bool finds_no_row = to_deleted_row != nullptr && write.table.name == to_deleted_row->other.name &&
                                 writes_only_own_parent(trigger.code, write, *to_deleted_row);
+      if (write.form == WriteTarget::Form::kTriggerRow) write.table = trigger.table;
       if (!finds_no_row) add(trigger, write);
     }
     add_called_routines(trigger);
   }
 
   void add_called_routines(const KnownTrigger& trigger) {
-    for (const std::string& body : called_bodies(trigger.code, triggers_)) {
+    for (const std::string& body : called_bodies(references_of(Dialect::kPostgres, trigger.code), triggers_)) {
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, body)) add(trigger, write);
     }
   }
@@ -127,7 +136,7 @@ class IndirectWriteSearch {
                       : actions_of_update(schema_, write.table, {write.assigned.begin(), write.assigned.end()});
     for (const KeyAction& action : actions) {
       note(writer, write_of(action));
-      add_triggers_fired_by(write_of(action));
+      add_triggers_of(action);
     }
   }
 

@@ -17,6 +17,7 @@ namespace syzygy::migration {
 struct RowChangeFacts {
   const ObjectName& table;
   bool deletes;
+  const std::set<std::string>& assigned;
   const SqlReferences& references;  // of the statement
   const std::vector<KeyAction>& key_actions;
 };
@@ -26,8 +27,8 @@ struct IndirectWrite {
   WriteTarget target;  // it has a table, even for an assignment to NEW
 };
 
-// Leaves out what the statement cannot notice: a write to the very row that it deletes, and an update of columns that
-// it does not use in a table that it reads only by name.
+// Leaves out what the statement cannot notice: a write to a parent row that is being deleted, and an update of columns
+// that it does not use in a table that it reads only by name.
 std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
                                            const KnownTriggers& triggers);
 

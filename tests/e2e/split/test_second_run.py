@@ -94,6 +94,27 @@ HIDDEN_COUNTERS = (
         "UPDATE nodes SET archived = true WHERE children = 0",
     ),
 )
+BLOG = (
+    """
+CREATE TABLE users (id int PRIMARY KEY, code text UNIQUE, words int);
+CREATE TABLE posts (id int PRIMARY KEY, title text, slug text, touched date, hidden date, code text REFERENCES users (code) ON UPDATE CASCADE,
+                    author int REFERENCES users ON DELETE SET NULL, words int GENERATED ALWAYS AS (length(title)) STORED);
+CREATE TABLE comments (id int PRIMARY KEY, post int REFERENCES posts ON DELETE CASCADE, body text, touched date, hidden date);
+CREATE TABLE votes (comment int REFERENCES comments ON DELETE CASCADE);
+CREATE FUNCTION slugify(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1)';
+"""
+    + trigger("AFTER UPDATE OF hidden", "posts", "UPDATE comments SET hidden = NEW.hidden WHERE post = NEW.id")
+    + trigger("AFTER UPDATE OR DELETE", "comments", "UPDATE posts SET touched = now() WHERE id = coalesce(NEW.post, OLD.post)")
+    + trigger("AFTER DELETE", "votes", "UPDATE comments SET touched = now() WHERE id = OLD.comment")
+)
+BESIDE_ORDINARY_TRIGGERS = (
+    "DELETE FROM comments WHERE hidden < '2020-01-01'",
+    "UPDATE comments SET body = 'empty' WHERE body = '' AND hidden IS NULL",
+    "UPDATE posts SET slug = slugify(title) WHERE touched IS NULL",
+    "DELETE FROM posts WHERE touched < '2020-01-01'",
+    "DELETE FROM users WHERE words = 0",
+    "UPDATE users SET code = lower(code) WHERE code <> lower(code)",
+)
 RECODE = "UPDATE countries SET code = country || '!' FROM cities WHERE country_id = countries.id;\n"
 RANKED = "SELECT id, row_number() OVER (PARTITION BY product ORDER BY id) AS n FROM prices"
 SAFE = (
@@ -199,12 +220,13 @@ class SecondRun(StepsTest):
         self.deploy(project)  # it is a guess, and 0.6.0 ran such backfills
 
     def test_triggers_that_the_statement_cannot_notice_leave_it_in_batches(self):
-        project = self.started(base=CARTS)
-        for statement in UNNOTICED:
-            with self.subTest(statement):
-                (project.root / STEPS).unlink(missing_ok=True)
-                self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs in batches")
-                self.ends(0, project.run("check"))
+        for base, statements in ((CARTS, UNNOTICED), (BLOG, BESIDE_ORDINARY_TRIGGERS)):
+            project = self.started(base=base)
+            for statement in statements:
+                with self.subTest(statement):
+                    (project.root / STEPS).unlink(missing_ok=True)
+                    self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs in batches")
+                    self.ends(0, project.run("check"))
 
     def test_a_routine_that_a_trigger_calls_is_followed(self):
         project = self.started(base=CARTS)

@@ -53,7 +53,8 @@ void add_own_triggers(const Action& change, const Schema& schema, FirstRun& run)
   }
 }
 
-void add_key_action(const KeyAction& action, const Action& change, const Schema& schema, FirstRun& run) {
+void add_key_action(const KeyAction& action, const Action& change, const SqlReferences& references,
+                    const Schema& schema, FirstRun& run) {
   const KnownConstraint& key = *action.key;
   const ObjectName& child = action.child->name;
   const bool clears = action.on_delete && key.on_delete == "SET NULL" && !same_object(child, change.object);
@@ -63,8 +64,12 @@ void add_key_action(const KeyAction& action, const Action& change, const Schema&
   CascadingReference& reference = run.cascades[child.name];
   reference.column = is_only_reference ? key.columns.front() : "";
   reference.referenced = is_only_reference ? referenced.front() : "";
-  if (!action.deletes_child()) {
-    (clears ? reference.cleared : run.set_in_other_rows).insert(key.columns.begin(), key.columns.end());
+  if (clears) reference.cleared.insert(key.columns.begin(), key.columns.end());
+  // The columns of a table that the statement does not read may have the names of those that it does.
+  const bool is_visible =
+      same_object(child, change.object) || std::ranges::count(references.read, child.name, &ObjectName::name) > 0;
+  if (is_visible && !action.deletes_child()) {
+    if (!clears) run.set_in_other_rows.insert(key.columns.begin(), key.columns.end());
     run.set_in_other_rows.merge(generated_columns(schema, child));
   }
   run.tables.insert(child.name);
@@ -74,14 +79,14 @@ FirstRun first_run_of(const std::string& statement, const Action& change, const 
   FirstRun run;
   run.tables.insert(change.object.name);
   const bool deletes = change.is<op::Delete>();
+  const std::set<std::string> assigned(columns_of(change).begin(), columns_of(change).end());
+  const SqlReferences references = references_of(Dialect::kPostgres, statement);
   const std::vector<KeyAction> actions =
-      deletes ? actions_of_delete(schema, change.object)
-              : actions_of_update(schema, change.object, {columns_of(change).begin(), columns_of(change).end()});
-  for (const KeyAction& action : actions) add_key_action(action, change, schema, run);
+      deletes ? actions_of_delete(schema, change.object) : actions_of_update(schema, change.object, assigned);
+  for (const KeyAction& action : actions) add_key_action(action, change, references, schema, run);
   run.cascades.erase(change.object.name);
   add_own_triggers(change, schema, run);
-  const SqlReferences references = references_of(Dialect::kPostgres, statement);
-  const RowChangeFacts facts{change.object, deletes, references, actions};
+  const RowChangeFacts facts{change.object, deletes, assigned, references, actions};
   for (const IndirectWrite& write : indirect_writes(facts, schema, schema.triggers()))
     add_trigger_write(write.target, change, schema, run);
   run.derived_columns.insert(run.set_in_other_rows.begin(), run.set_in_other_rows.end());

@@ -112,7 +112,7 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
   const BatchedStatement& statement = candidate.statement;
   const std::vector<KeyAction> actions = key_actions_of(candidate);
   BatchedTable facts;
-  const RowChangeFacts change{candidate.table, statement.deletes, statement.references, actions};
+  const RowChangeFacts change{candidate.table, statement.deletes, statement.assigned, statement.references, actions};
   for (const IndirectWrite& write : indirect_writes(change, candidate.schema, candidate.triggers)) {
     if (write.target.table.name == candidate.table.name) {
       return "the trigger " + write.trigger + " may change other rows of " + statement.table_sql +
@@ -141,9 +141,8 @@ const Rule kBackfillObstacle{
     .why =
         "`syzygy migrate` refuses the backfill only after the earlier migrations of the release have run. It does not "
         "look at those further routines and triggers, through which a batch can change the rows of a later one. Even "
-        "an "
-        "accepted backfill differs from one statement: each batch sees other tables as they are at that moment, and "
-        "statement triggers fire once per batch. Dynamic SQL in a trigger or function is not inspected.",
+        "an accepted backfill differs from one statement: each batch sees other tables as they are at that moment, "
+        "and statement triggers fire once per batch. Dynamic SQL in a trigger or function is not inspected.",
     .safe =
         "Do what the message says. If that leaves a plain statement that is too slow, run it from a script, for one "
         "range of rows at a time.",
