@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "migration/sql/generated/split_output.h"
-#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 namespace {
@@ -27,22 +26,7 @@ std::vector<std::string> called_bodies(const SqlReferences& caller, const KnownT
 // As in WHERE id = OLD.cart_id or WHERE c.id = coalesce(NEW.cart_id, OLD.cart_id), in a trigger of the key's table.
 bool writes_only_own_parent(const std::string& code, const WriteTarget& write, const KnownConstraint& key) {
   if (write.inserts || key.columns.size() != 1 || key.definition.target_columns.size() != 1) return false;
-  const TokenList tokens(Dialect::kPostgres, code);
-  std::set<std::string> compared;  // the names in the statement's own WHERE, without their qualifiers
-  std::string signs;
-  bool in_condition = false;
-  int depth = 0;
-  for (std::size_t i = write.token; i < tokens.size() && tokens[i].text != ";"; ++i) {
-    depth += tokens.nesting(i);
-    if (!in_condition) {
-      in_condition = depth == 0 && tokens.is_any(i, {"WHERE"});
-    } else if (!tokens.is_name(i)) {
-      if (tokens[i].text.find_first_not_of("(),.") != std::string_view::npos) signs += tokens[i].text;
-    } else if (tokens[i + 1].text != "." && !tokens.is_any(i, {"COALESCE"})) {
-      compared.insert(tokens.name(i));
-    }
-  }
-  return signs == "=" && compared == std::set{key.columns.front(), key.definition.target_columns.front()};
+  return names_equated_by(code, write) == std::set{key.columns.front(), key.definition.target_columns.front()};
 }
 
 // Whether the statement reads tables through a view or a routine, which may use any of their columns.

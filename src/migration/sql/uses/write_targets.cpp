@@ -171,4 +171,23 @@ std::set<std::string> columns_assigned(Dialect dialect, std::string_view code, s
   return columns;
 }
 
+std::set<std::string> names_equated_by(std::string_view code, const WriteTarget& write) {
+  const TokenList tokens(Dialect::kPostgres, code);
+  std::set<std::string> names;
+  std::string signs;
+  bool in_condition = false;
+  int depth = 0;
+  for (std::size_t i = write.token; i < tokens.size() && tokens[i].text != ";"; ++i) {
+    depth += tokens.nesting(i);
+    if (!in_condition) {
+      in_condition = depth == 0 && tokens.is_any(i, {"WHERE"});
+    } else if (!tokens.is_name(i)) {
+      if (tokens[i].text.find_first_not_of("(),.") != std::string_view::npos) signs += tokens[i].text;
+    } else if (tokens[i + 1].text != "." && !tokens.is_any(i, {"COALESCE"})) {
+      names.insert(tokens.name(i));
+    }
+  }
+  return signs == "=" ? names : std::set<std::string>{};
+}
+
 }  // namespace syzygy::migration

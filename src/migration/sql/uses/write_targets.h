@@ -46,4 +46,8 @@ std::vector<WriteTarget> write_targets(Dialect dialect, std::string_view code);
 // The columns that the code updates in a table of that name, or assigns to NEW.
 std::set<std::string> columns_assigned(Dialect dialect, std::string_view code, std::string_view table);
 
+// The names in the WHERE of a write of this PostgreSQL code, without their qualifiers and COALESCE. Empty unless one
+// equals sign is its only operator.
+std::set<std::string> names_equated_by(std::string_view code, const WriteTarget& write);
+
 }  // namespace syzygy::migration
