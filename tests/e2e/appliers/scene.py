@@ -2,6 +2,7 @@
 
 import enum
 import itertools
+import re
 import signal
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -30,6 +31,13 @@ class Outcome(enum.IntEnum):
     BLOCKS = enum.auto()  # a request has waited for too long
     ABORTS = enum.auto()  # a request has failed
     MISLEADS = enum.auto()  # the tool has reported success without the change
+
+
+def _has_crashed(code: int, output: str) -> bool:
+    """Django ends a failed migration with the traceback of a database error. Any other traceback is a crash."""
+    _, has_traceback, last = output.rpartition("Traceback")
+    is_database_error = re.search(r"^(django\.db\.utils\.\w+|[\w.]+\.LockNotGranted): ", last, re.MULTILINE)
+    return code < 0 or "Sanitizer" in output or bool(has_traceback and not is_database_error)
 
 
 class Scene:
@@ -169,7 +177,6 @@ class Scene:
         code = self.runs[-1].wait()
         self._stop_clients()
         if code:
-            crashed = code < 0 or any(word in self.runs[-1].output() for word in ("Traceback", "Sanitizer"))
-            assert not (crashed and self.tool.is_syzygy), self.said()
+            assert not (self.tool.is_syzygy and _has_crashed(code, self.runs[-1].output())), self.said()
             return max(self.harm, Outcome.GIVES_UP)
         return self.harm if self.administer(f"SELECT {self._change.proof}") == [True] else Outcome.MISLEADS
