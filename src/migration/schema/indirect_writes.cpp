@@ -1,10 +1,12 @@
 #include "migration/schema/indirect_writes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
 #include "migration/sql/generated/split_output.h"
+#include "migration/sql/text/keywords.h"
 
 namespace syzygy::migration {
 namespace {
@@ -25,14 +27,23 @@ std::vector<std::string> called_bodies(const SqlReferences& caller, const KnownT
 
 // As in WHERE id = OLD.cart_id or WHERE c.id = coalesce(NEW.cart_id, OLD.cart_id), in a trigger of the key's table.
 bool writes_only_own_parent(const std::string& code, const WriteTarget& write, const KnownConstraint& key) {
-  if (write.inserts || key.columns.size() != 1 || key.definition.target_columns.size() != 1) return false;
-  return names_equated_by(code, write) == std::set{key.columns.front(), key.definition.target_columns.front()};
+  const std::vector<std::string>& referenced = key.definition.target_columns;
+  if (write.inserts || key.on_delete == "SET DEFAULT" || key.columns.size() != 1 || referenced.size() != 1)
+    return false;
+  return names_equated_by(code, write) ==
+         EquatedNames{.of_trigger_row = {key.columns.front()}, .others = {referenced.front()}};
 }
 
 // Whether the statement reads tables through a view or a routine, which may use any of their columns.
 bool hides_reads(const SqlReferences& references, const Schema& schema, const KnownTriggers& triggers) {
   const auto is_view = [&](const ObjectName& relation) { return schema.kind_of(relation) == ObjectKind::kView; };
-  const auto reads = [](const std::string& body) { return !references_of(Dialect::kPostgres, body).read.empty(); };
+  // PL/pgSQL needs no SELECT, as in RETURN n FROM tallies.
+  const auto reads = [](const std::string& body) {
+    const auto has = [&](std::string_view word) {
+      return find_keyword(Dialect::kPostgres, body, word) != std::string::npos;
+    };
+    return has("FROM") || has("EXECUTE") || !references_of(Dialect::kPostgres, body).read.empty();
+  };
   return std::ranges::any_of(references.read, is_view) ||
          std::ranges::any_of(called_bodies(references, triggers), reads);
 }
@@ -57,7 +68,7 @@ class IndirectWriteSearch {
                           .assigned = {change_.assigned.begin(), change_.assigned.end()}};
     for (const KnownTrigger* trigger : fired_by(own)) {
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
-        if (!write.table.name.empty() && write.table.name != change_.table.name) follow(*trigger, write);
+        if (!write.table.name.empty()) follow(*trigger, write);
       }
       add_called_routines(*trigger);
     }
@@ -168,6 +179,20 @@ std::set<std::string> generated_columns(const Schema& schema, const ObjectName& 
     }
   }
   return generated;
+}
+
+std::set<std::string> tables_sharing_rows(const Schema& schema, const ObjectName& table) {
+  std::set<std::string> names;
+  for (std::vector<const KnownTable*> below = schema.partitions_of(table); !below.empty();) {
+    const ObjectName& partition = below.back()->name;
+    below.pop_back();
+    if (names.insert(partition.name).second)
+      std::ranges::copy(schema.partitions_of(partition), std::back_inserter(below));
+  }
+  const KnownTable* above = schema.find_table(table);
+  while (above != nullptr && !above->parent.name.empty() && names.insert(above->parent.name).second)
+    above = schema.find_table(above->parent);
+  return names;
 }
 
 }  // namespace syzygy::migration

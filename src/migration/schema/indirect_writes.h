@@ -35,4 +35,7 @@ std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const S
 // Any update of a row may change these too.
 std::set<std::string> generated_columns(const Schema& schema, const ObjectName& table);
 
+// The names of its partitions and of the tables that it is a partition of, at any depth.
+std::set<std::string> tables_sharing_rows(const Schema& schema, const ObjectName& table);
+
 }  // namespace syzygy::migration

@@ -57,10 +57,11 @@ INSERT INTO tallies (id, children) VALUES (1, 1), (2, 1), (3, 1), (4, 1), (5, 0)
 SELF_KEY = "ALTER TABLE nodes ADD FOREIGN KEY (parent) REFERENCES nodes ON DELETE SET NULL;"
 
 
-def trigger(event, table, code):
+def trigger(event, table, code, prefix="on"):
+    name = f"{prefix}_{table}"
     return (
-        f"CREATE FUNCTION on_{table}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {code}; RETURN NEW; END';"
-        f"CREATE TRIGGER on_{table} {event} ON {table} FOR EACH ROW EXECUTE FUNCTION on_{table}();"
+        f"CREATE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN {code}; RETURN NEW; END';"
+        f"CREATE TRIGGER {name} {event} ON {table} FOR EACH ROW EXECUTE FUNCTION {name}();"
     )
 
 
@@ -92,6 +93,26 @@ HIDDEN_COUNTERS = (
     (
         trigger("AFTER UPDATE", "nodes", f"IF NEW.archived > OLD.archived THEN {UNCOUNT.format('nodes')}; END IF"),
         "UPDATE nodes SET archived = true WHERE children = 0",
+    ),
+    (
+        "CREATE FUNCTION mark(int) RETURNS void LANGUAGE sql AS 'UPDATE nodes SET orphaned = children = 0 WHERE id = $1';"
+        + trigger("AFTER UPDATE OF archived", "nodes", UNCOUNT.format("nodes"))
+        + trigger("AFTER UPDATE OF children", "nodes", "PERFORM mark(NEW.id)", prefix="mark"),
+        "UPDATE nodes SET archived = true WHERE NOT archived AND (orphaned OR id = 5)",
+    ),
+    (
+        SELF_KEY + trigger("AFTER UPDATE OF parent", "nodes", "UPDATE nodes SET orphaned = true WHERE parent = NEW.id"),
+        "DELETE FROM nodes WHERE orphaned",
+    ),
+    (
+        "CREATE FUNCTION count_of(int) RETURNS int LANGUAGE plpgsql STABLE AS 'BEGIN RETURN children FROM tallies WHERE id = $1; END';"
+        + TALLY,
+        TALLIED.format("WHERE count_of(t.id) = 0"),
+    ),
+    (
+        "CREATE TABLE arcs (node int REFERENCES nodes ON DELETE CASCADE, parent int) PARTITION BY LIST (node);"
+        "CREATE TABLE other_arcs PARTITION OF arcs DEFAULT; INSERT INTO arcs TABLE edges;",
+        "DELETE FROM nodes WHERE id NOT IN (SELECT parent FROM other_arcs)",
     ),
 )
 BLOG = (

@@ -25,10 +25,14 @@ constexpr int kIndirectionDepthMax = 8;  // of views and routines within each ot
 struct FirstRun {
   std::set<std::string> tables;                        // its own, and all of those below
   std::map<std::string, CascadingReference> cascades;  // see deletes_nothing_more()
-  std::set<std::string> written_by_triggers;           // other tables
-  std::set<std::string> derived_columns;               // those that triggers, keys or expressions set
-  std::set<std::string> set_in_other_rows;             // those of them that may change in rows that it does not select
+  std::set<std::string> changed_indirectly;  // other tables that triggers write, and those that share changed rows
+  std::set<std::string> derived_columns;     // those that triggers, keys or expressions set
+  std::set<std::string> set_in_other_rows;   // those of them that may change in rows that it does not select
 };
+
+void add_changed_table(const ObjectName& table, const Schema& schema, FirstRun& run) {
+  if (run.tables.insert(table.name).second) run.changed_indirectly.merge(tables_sharing_rows(schema, table));
+}
 
 void add_trigger_write(const WriteTarget& target, const Action& change, const Schema& schema, FirstRun& run) {
   const bool writes_own_table = target.table.name == change.object.name;
@@ -39,8 +43,8 @@ void add_trigger_write(const WriteTarget& target, const Action& change, const Sc
   }
   const bool is_own_update = writes_own_table && !target.inserts && (change.is<op::Update>() || !target.deletes);
   if (target.table.name.empty() || is_own_update) return;
-  run.written_by_triggers.insert(target.table.name);
-  run.tables.insert(target.table.name);
+  run.changed_indirectly.insert(target.table.name);
+  add_changed_table(target.table, schema, run);
 }
 
 void add_own_triggers(const Action& change, const Schema& schema, FirstRun& run) {
@@ -72,12 +76,12 @@ void add_key_action(const KeyAction& action, const Action& change, const SqlRefe
     if (!clears) run.set_in_other_rows.insert(key.columns.begin(), key.columns.end());
     run.set_in_other_rows.merge(generated_columns(schema, child));
   }
-  run.tables.insert(child.name);
+  add_changed_table(child, schema, run);
 }
 
 FirstRun first_run_of(const std::string& statement, const Action& change, const Schema& schema) {
   FirstRun run;
-  run.tables.insert(change.object.name);
+  add_changed_table(change.object, schema, run);
   const bool deletes = change.is<op::Delete>();
   const std::set<std::string> assigned(columns_of(change).begin(), columns_of(change).end());
   const SqlReferences references = references_of(Dialect::kPostgres, statement);
@@ -89,6 +93,7 @@ FirstRun first_run_of(const std::string& statement, const Action& change, const 
   const RowChangeFacts facts{change.object, deletes, assigned, references, actions};
   for (const IndirectWrite& write : indirect_writes(facts, schema, schema.triggers()))
     add_trigger_write(write.target, change, schema, run);
+  run.tables.insert(run.changed_indirectly.begin(), run.changed_indirectly.end());
   run.derived_columns.insert(run.set_in_other_rows.begin(), run.set_in_other_rows.end());
   if (!deletes) run.derived_columns.merge(generated_columns(schema, change.object));
   return run;
@@ -118,7 +123,7 @@ std::string indirect_reader(const std::string& statement, const FirstRun& run, c
   const Analysis analysis = analyze_statement(Dialect::kPostgres, statement);
   for (const ObjectName& name : analysis.names) {
     const bool is_read = std::ranges::count(read, name.name, &ObjectName::name) > 0;
-    const bool is_written = is_read && run.written_by_triggers.contains(name.name);
+    const bool is_written = is_read && run.changed_indirectly.contains(name.name);
     if (is_written || ((is_read || name.kind == ObjectKind::kFunction) && hides_changed_table(name, run, schema)))
       return describe(ObjectName{schema.kind_of(name), name.schema, name.name});
   }

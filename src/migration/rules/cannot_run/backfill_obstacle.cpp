@@ -119,7 +119,10 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
              ", so each batch would see the changes of the earlier ones. Remove the marker";
     }
     facts.cascades_to.insert(write.target.table.name);
+    facts.cascades_to.merge(tables_sharing_rows(candidate.schema, write.target.table));
   }
+  for (const KeyAction& action : actions)
+    facts.cascades_to.merge(tables_sharing_rows(candidate.schema, action.child->name));
   return facts.cascades_to.empty() ? "" : obstacle_in_definitions(candidate, facts);
 }
 

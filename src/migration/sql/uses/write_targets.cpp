@@ -171,9 +171,9 @@ std::set<std::string> columns_assigned(Dialect dialect, std::string_view code, s
   return columns;
 }
 
-std::set<std::string> names_equated_by(std::string_view code, const WriteTarget& write) {
+EquatedNames names_equated_by(std::string_view code, const WriteTarget& write) {
   const TokenList tokens(Dialect::kPostgres, code);
-  std::set<std::string> names;
+  EquatedNames names;
   std::string signs;
   bool in_condition = false;
   int depth = 0;
@@ -184,10 +184,11 @@ std::set<std::string> names_equated_by(std::string_view code, const WriteTarget&
     } else if (!tokens.is_name(i)) {
       if (tokens[i].text.find_first_not_of("(),.") != std::string_view::npos) signs += tokens[i].text;
     } else if (tokens[i + 1].text != "." && !tokens.is_any(i, {"COALESCE"})) {
-      names.insert(tokens.name(i));
+      const bool is_of_trigger_row = tokens[i - 1].text == "." && tokens.is_any(i - 2, {"OLD", "NEW"});
+      (is_of_trigger_row ? names.of_trigger_row : names.others).insert(tokens.name(i));
     }
   }
-  return signs == "=" ? names : std::set<std::string>{};
+  return signs == "=" ? names : EquatedNames{};
 }
 
 }  // namespace syzygy::migration

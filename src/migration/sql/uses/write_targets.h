@@ -46,8 +46,15 @@ std::vector<WriteTarget> write_targets(Dialect dialect, std::string_view code);
 // The columns that the code updates in a table of that name, or assigns to NEW.
 std::set<std::string> columns_assigned(Dialect dialect, std::string_view code, std::string_view table);
 
-// The names in the WHERE of a write of this PostgreSQL code, without their qualifiers and COALESCE. Empty unless one
-// equals sign is its only operator.
-std::set<std::string> names_equated_by(std::string_view code, const WriteTarget& write);
+// The names in the WHERE of a trigger's write, without their qualifiers and COALESCE.
+struct EquatedNames {
+  std::set<std::string> of_trigger_row = {};  // those after OLD or NEW
+  std::set<std::string> others = {};
+
+  bool operator==(const EquatedNames&) const = default;
+};
+
+// `code` is PL/pgSQL. Empty unless one equals sign is the condition's only operator.
+EquatedNames names_equated_by(std::string_view code, const WriteTarget& write);
 
 }  // namespace syzygy::migration
