@@ -1,6 +1,7 @@
 #include "migration/schema/indirect_writes.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <set>
 #include <utility>
@@ -34,18 +35,22 @@ bool writes_only_own_parent(const std::string& code, const WriteTarget& write, c
          EquatedNames{.of_trigger_row = {key.columns.front()}, .others = {referenced.front()}};
 }
 
+bool may_read_tables(const std::string& body) {
+  static constexpr std::array<std::string_view, 5> kUsersOfFrom = {"DISTINCT", "EXTRACT", "OVERLAY", "SUBSTRING",
+                                                                   "TRIM"};
+  const auto has = [&](std::string_view word) {
+    return find_keyword(Dialect::kPostgres, body, word) != std::string::npos;
+  };
+  // PL/pgSQL needs no SELECT, as in RETURN n FROM tallies.
+  return !references_of(Dialect::kPostgres, body).read.empty() || has("EXECUTE") ||
+         (has("FROM") && std::ranges::none_of(kUsersOfFrom, has));
+}
+
 // Whether the statement reads tables through a view or a routine, which may use any of their columns.
 bool hides_reads(const SqlReferences& references, const Schema& schema, const KnownTriggers& triggers) {
   const auto is_view = [&](const ObjectName& relation) { return schema.kind_of(relation) == ObjectKind::kView; };
-  // PL/pgSQL needs no SELECT, as in RETURN n FROM tallies.
-  const auto reads = [](const std::string& body) {
-    const auto has = [&](std::string_view word) {
-      return find_keyword(Dialect::kPostgres, body, word) != std::string::npos;
-    };
-    return has("FROM") || has("EXECUTE") || !references_of(Dialect::kPostgres, body).read.empty();
-  };
   return std::ranges::any_of(references.read, is_view) ||
-         std::ranges::any_of(called_bodies(references, triggers), reads);
+         std::ranges::any_of(called_bodies(references, triggers), may_read_tables);
 }
 
 WriteTarget write_of(const KeyAction& action) {
@@ -61,14 +66,17 @@ class IndirectWriteSearch {
         triggers_(triggers),
         hides_reads_(hides_reads(change.references, schema, triggers)) {}
 
-  void add_own_triggers() {
-    const WriteTarget own{.table = change_.table,
-                          .updates = !change_.deletes,
-                          .deletes = change_.deletes,
-                          .assigned = {change_.assigned.begin(), change_.assigned.end()}};
+  // `own` changes only rows that the statement selects.
+  void add_own_triggers(const WriteTarget& own) {
     for (const KnownTrigger* trigger : fired_by(own)) {
+      if (!own_triggers_.insert(trigger).second) continue;
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
-        if (!write.table.name.empty()) follow(*trigger, write);
+        if (updates_own_row(*trigger, write)) {
+          add_own_triggers(write);
+          add_key_actions(*trigger, write);
+        } else if (!write.table.name.empty()) {
+          follow(*trigger, write);
+        }
       }
       add_called_routines(*trigger);
     }
@@ -81,6 +89,15 @@ class IndirectWriteSearch {
   std::vector<IndirectWrite> writes() && { return std::move(writes_); }
 
  private:
+  // As in UPDATE posts SET search = ... WHERE id = NEW.id, in an update trigger of posts.
+  [[nodiscard]] bool updates_own_row(const KnownTrigger& trigger, const WriteTarget& write) const {
+    if (change_.deletes || write.inserts || write.deletes || write.table.name != change_.table.name) return false;
+    const KnownConstraint* const key = schema_.primary_key_of(change_.table);
+    if (key == nullptr || key->columns.size() != 1) return false;
+    const std::set<std::string> column = {key->columns.front()};
+    return names_equated_by(trigger.code, write) == EquatedNames{.of_trigger_row = column, .others = column};
+  }
+
   [[nodiscard]] bool fires(const op::CreateTrigger& trigger, const WriteTarget& write) const {
     if ((write.inserts && trigger.fires_on_insert) || (write.deletes && trigger.fires_on_delete)) return true;
     if (!write.updates || !trigger.fires_on_update) return false;
@@ -126,6 +143,10 @@ class IndirectWriteSearch {
   // Adds the triggers and the key actions that a write of `writer` sets off.
   void follow(const KnownTrigger& writer, const WriteTarget& write) {
     add_triggers_fired_by(write);
+    add_key_actions(writer, write);
+  }
+
+  void add_key_actions(const KnownTrigger& writer, const WriteTarget& write) {
     const std::vector<KeyAction> actions =
         write.deletes ? actions_of_delete(schema_, write.table)
                       : actions_of_update(schema_, write.table, {write.assigned.begin(), write.assigned.end()});
@@ -157,6 +178,7 @@ class IndirectWriteSearch {
   const Schema& schema_;
   const KnownTriggers& triggers_;
   bool hides_reads_;
+  std::set<const KnownTrigger*> own_triggers_;
   std::set<std::pair<const KnownTrigger*, const KnownConstraint*>> seen_;
   std::vector<IndirectWrite> writes_;
 };
@@ -166,7 +188,10 @@ class IndirectWriteSearch {
 std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
                                            const KnownTriggers& triggers) {
   IndirectWriteSearch search(change, schema, triggers);
-  search.add_own_triggers();
+  search.add_own_triggers({.table = change.table,
+                           .updates = !change.deletes,
+                           .deletes = change.deletes,
+                           .assigned = {change.assigned.begin(), change.assigned.end()}});
   for (const KeyAction& action : change.key_actions) search.add_triggers_of(action);
   return std::move(search).writes();
 }

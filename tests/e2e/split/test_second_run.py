@@ -122,17 +122,22 @@ CREATE TABLE posts (id int PRIMARY KEY, title text, slug text, touched date, hid
                     author int REFERENCES users ON DELETE SET NULL, words int GENERATED ALWAYS AS (length(title)) STORED);
 CREATE TABLE comments (id int PRIMARY KEY, post int REFERENCES posts ON DELETE CASCADE, body text, touched date, hidden date);
 CREATE TABLE votes (comment int REFERENCES comments ON DELETE CASCADE);
-CREATE FUNCTION slugify(text) RETURNS text LANGUAGE sql IMMUTABLE AS 'SELECT lower($1)';
+CREATE FUNCTION slugify(text) RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT trim(both '-' FROM lower($1))$$;
+CREATE TABLE pages (id int PRIMARY KEY, title text, search text, touched date);
 """
     + trigger("AFTER UPDATE OF hidden", "posts", "UPDATE comments SET hidden = NEW.hidden WHERE post = NEW.id")
     + trigger("AFTER UPDATE OR DELETE", "comments", "UPDATE posts SET touched = now() WHERE id = coalesce(NEW.post, OLD.post)")
     + trigger("AFTER DELETE", "votes", "UPDATE comments SET touched = now() WHERE id = OLD.comment")
+    + trigger("BEFORE UPDATE", "pages", "NEW.touched := now()")
+    + trigger("AFTER UPDATE OF title", "pages", "UPDATE pages SET search = NEW.title WHERE id = NEW.id", prefix="index")
 )
 BESIDE_ORDINARY_TRIGGERS = (
     "DELETE FROM comments WHERE hidden < '2020-01-01'",
     "UPDATE comments SET body = 'empty' WHERE body = '' AND hidden IS NULL",
     "UPDATE posts SET slug = slugify(title) WHERE touched IS NULL",
     "DELETE FROM posts WHERE touched < '2020-01-01'",
+    "UPDATE posts SET hidden = '2020-01-01', slug = slugify(title) WHERE slug IS NULL",
+    "UPDATE pages SET title = 'old' WHERE touched < '2020-01-01'",
     "DELETE FROM users WHERE words = 0",
     "UPDATE users SET code = lower(code) WHERE code <> lower(code)",
 )

@@ -118,8 +118,8 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
       return "the trigger " + write.trigger + " may change other rows of " + statement.table_sql +
              ", so each batch would see the changes of the earlier ones. Remove the marker";
     }
-    facts.cascades_to.insert(write.target.table.name);
-    facts.cascades_to.merge(tables_sharing_rows(candidate.schema, write.target.table));
+    if (facts.cascades_to.insert(write.target.table.name).second)
+      facts.cascades_to.merge(tables_sharing_rows(candidate.schema, write.target.table));
   }
   for (const KeyAction& action : actions)
     facts.cascades_to.merge(tables_sharing_rows(candidate.schema, action.child->name));
