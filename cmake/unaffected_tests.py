@@ -1,25 +1,57 @@
-"""Prints a regular expression for the tests of tests/selection/subjects.toml whose subject has not changed (see changes.py)."""
+"""Prints a regular expression for the tests of tests/selection/subjects.toml that need not run: ``unaffected_tests.py RECORDS [--passed]``.
 
+A test need not run if its subject has not changed (see changes.py), or if it has passed with the same subject before.
+With --passed, it records in the directory RECORDS that every test has passed with its present subject.
+"""
+
+import hashlib
 import sys
 import tomllib
 from pathlib import Path
 
-from changes import changed_files
+from changes import changed_files, git
 from tidy import ROOT
 
 SUBJECTS = "tests/selection/subjects.toml"
 
 
-def unaffected_tests(root: Path) -> list[str]:
+def read_subjects(root: Path) -> dict[str, list[str]]:
     subjects: dict[str, list[str]] = tomllib.loads((root / SUBJECTS).read_text())
     # Otherwise, the test of a renamed file would never run again.
     if missing := [name for names in subjects.values() for name in names if not (root / name).exists()]:
         sys.exit(f"error: {SUBJECTS} lists {missing[0]}, which does not exist\nhint: correct or remove that entry.")
+    return subjects
+
+
+def digest(root: Path, tests: str, subject: list[str]) -> str:
+    files = git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--", *subject).split("\0")
+    contents = [(name, hashlib.sha256((root / name).read_bytes()).digest()) for name in sorted(files) if (root / name).is_file()]
+    return hashlib.sha256(repr((tests, contents)).encode()).hexdigest()
+
+
+def unaffected_tests(root: Path, records: Path) -> list[str]:
+    subjects = read_subjects(root)
     changed = changed_files(root)
     if changed is None:
         return []
-    return [tests for tests, names in subjects.items() if not any(path.is_relative_to(root / name) for name in names for path in changed)]
+    return [
+        tests
+        for tests, subject in subjects.items()
+        if not any(path.is_relative_to(root / name) for name in subject for path in changed)
+        or (records / digest(root, tests, subject)).exists()
+    ]
+
+
+def record_passes(root: Path, records: Path) -> None:
+    if changed_files(root) is None:  # this may be no clone, and nothing is left out here
+        return
+    records.mkdir(parents=True, exist_ok=True)
+    for tests, subject in read_subjects(root).items():
+        (records / digest(root, tests, subject)).touch()
 
 
 if __name__ == "__main__":
-    print("|".join(unaffected_tests(ROOT)))
+    if sys.argv[2:] == ["--passed"]:
+        record_passes(ROOT, Path(sys.argv[1]))
+    else:
+        print("|".join(unaffected_tests(ROOT, Path(sys.argv[1]))))

@@ -49,7 +49,7 @@ django-apps   | -          | upgrades of ten Django packages and of Healthchecks
 django-tenants | -         | releases of a django-tenants project beside running code, with faults and sign-ups
 django-undo   | -          | the restore of RunPython and ForEachRow beside writers, after a kill at every point
 mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB
-compare       | -          | the statements about other tools in docs/comparison.md
+compare       | -          | the statements about other tools in docs/comparison.md and in the table of production conditions
 fuzz          | -          | libFuzzer (SYZYGY_FUZZ_SECONDS for each of SYZYGY_FUZZ_TARGETS)
 asan          | -          | the tests under AddressSanitizer and UndefinedBehaviorSanitizer
 tsan          | -          | the tests under ThreadSanitizer
@@ -376,7 +376,10 @@ check_mysql() {
   in_venv -m unittest -v tests.e2e.mysql.test_rounds
 }
 
-check_compare() { command_compare; }
+check_compare() {
+  command_compare
+  SYZYGY_PLAIN_TOOLS=1 run_tests dev --tests-regex '^e2e_appliers_'
+}
 
 check_fuzz() {
   install_packages build run unit check

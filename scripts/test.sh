@@ -89,12 +89,14 @@ build_and_test() {
   run_tests "$preset" "$@"
 }
 
+unaffected_tests() { python3 -B cmake/unaffected_tests.py "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/subjects" "$@"; }
+
 # test_suite LABELS [REGEX]: runs the tests that have none of these labels.
 test_suite() {
   local skipped=
   if [ -n "${SYZYGY_SKIP_UNAFFECTED:-}" ]; then
     install_packages build  # for Python and git
-    skipped=$(python3 -B cmake/unaffected_tests.py)
+    skipped=$(unaffected_tests)
     echo "-- left out, because their subject has not changed (tests/selection/subjects.toml): ${skipped:-none}"
   fi
   build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} ${skipped:+--exclude-regex "^($skipped)\$"} \
@@ -127,7 +129,10 @@ command_test() {
       test_core "$(quickest_preset)"
       ;;
     unit) test_unit "${2:-}" ;;
-    --all) test_suite "$slow_labels" "${2:-}" ;;
+    --all)
+      test_suite "$slow_labels" "${2:-}"
+      [ -z "${SYZYGY_SKIP_UNAFFECTED:-}" ] || [ -n "${2:-}" ] || unaffected_tests --passed
+      ;;
     *) test_suite "$slow_labels" "$1" ;;
   esac
 }

@@ -1,5 +1,6 @@
 """Turns rows of the table into tests: one for each row and tool, such as test_pg_dump_django."""
 
+import os
 import re
 import unittest
 from collections.abc import Callable, Sequence
@@ -15,6 +16,8 @@ from .tools import Cli, Django, PlainDjango, Psql
 
 TOOLS = {"cli": Cli, "django": Django, "psql": Psql, "plain_django": PlainDjango}  # by the field of a row
 TENANT_TOOLS = {"cli": tenant_tools.Cli, "django": tenant_tools.Django, "psql": tenant_tools.Psql, "plain_django": tenant_tools.PlainDjango}
+# No change to Syzygy affects the plain tools, so ./dev check compare runs them.
+TESTED = ("psql", "plain_django") if os.environ.get("SYZYGY_PLAIN_TOOLS") else ("cli", "django")
 
 
 class RowsTest(unittest.TestCase):
@@ -23,7 +26,7 @@ class RowsTest(unittest.TestCase):
     def __init_subclass__(cls, rows: Sequence[Row]) -> None:
         super().__init_subclass__()
         for row in rows:
-            for tool in TOOLS:
+            for tool in TESTED:
                 setattr(cls, re.sub(r"\W+", "_", f"test {row.name} {row.variant} by {tool}".lower()), _test_of(row, tool))
 
     @classmethod

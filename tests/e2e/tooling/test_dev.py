@@ -316,6 +316,16 @@ class SelectionTest(MiniatureProject):
         self.execute("./dev", "test", "--all")
         self.assertIn("e2e_charts", self.events())
 
+    def test_only_a_whole_run_that_passes_is_recorded(self) -> None:
+        self.write("cmake/unaffected_tests.py", "import sys; print(*sys.argv[2:], file=open('events', 'a'))")
+        self.execute("./dev", "test", "--all", "parser", SYZYGY_SKIP_UNAFFECTED="1")
+        self.write("fail-install", "")
+        self.execute("./dev", "test", "--all", status=1, SYZYGY_SKIP_UNAFFECTED="1")
+        self.assertNotIn("--passed", self.events())
+        (self.root / "fail-install").unlink()
+        self.execute("./dev", "test", "--all", SYZYGY_SKIP_UNAFFECTED="1")
+        self.assertEqual(self.events()[-1], "--passed")
+
     def test_the_corpus_check_builds_nothing_for_a_named_program(self) -> None:
         self.execute("./dev", "check", "corpus", SYZYGY="/usr/bin/syzygy", SYZYGY_CORPUS="guac umami")
         self.assertRegex(*self.events(), r"^install --jobs \d+ guac umami$")

@@ -16,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "cmake"))
 import changes
 import gcc_changes
 import tidy_changes
-from unaffected_tests import SUBJECTS, unaffected_tests
+from unaffected_tests import SUBJECTS, record_passes, unaffected_tests
 
 # ./dev test does not install clang-tidy. This substitute logs its last argument, and fails if that file contains the word "finding".
 CLANG_TIDY = """#!/bin/sh
@@ -82,22 +82,34 @@ class SubjectsTest(Repository):
     def setUp(self):
         super().setUp()
         self.append(SUBJECTS, 'plan = ["src/plan"]\nrules = ["src/rules/rules.cpp"]\n')
+        self.records = self.scratch / "records"
+
+    def test_a_test_that_has_passed_runs_again_only_after_a_further_change(self):
+        self.append("src/rules/rules.cpp")
+        self.append("src/plan/plan.cpp")
+        self.assertEqual(unaffected_tests(self.root, self.records), [])
+        record_passes(self.root, self.records)
+        self.assertEqual(unaffected_tests(self.root, self.records), ["plan", "rules"])
+        self.append("src/rules/rules.cpp")
+        self.assertEqual(unaffected_tests(self.root, self.records), ["plan"])
+        self.append("src/plan/new.h")
+        self.assertEqual(unaffected_tests(self.root, self.records), [])
 
     def test_a_test_runs_if_a_file_of_its_subject_is_edited_or_deleted(self):
         self.append("src/planner.cpp")
-        self.assertEqual(unaffected_tests(self.root), ["plan", "rules"])
+        self.assertEqual(unaffected_tests(self.root, self.records), ["plan", "rules"])
         self.append("src/rules/rules.cpp")
-        self.assertEqual(unaffected_tests(self.root), ["plan"])
+        self.assertEqual(unaffected_tests(self.root, self.records), ["plan"])
         (self.root / "src/plan/plan.h").unlink()
-        self.assertEqual(unaffected_tests(self.root), [])
+        self.assertEqual(unaffected_tests(self.root, self.records), [])
 
     def test_every_test_runs_in_a_clone_without_the_release(self):
         self.git("tag", "--delete", "v1")
-        self.assertEqual(unaffected_tests(self.root), [])
+        self.assertEqual(unaffected_tests(self.root, self.records), [])
 
     def test_a_subject_must_exist(self):
         shutil.rmtree(self.root / "src/plan")
-        self.assertRaisesRegex(SystemExit, "lists src/plan, which does not exist", unaffected_tests, self.root)
+        self.assertRaisesRegex(SystemExit, "lists src/plan, which does not exist", unaffected_tests, self.root, self.records)
 
 
 class SelectionTest(Repository):
