@@ -97,7 +97,7 @@ test_suite() {
   if [ -n "${SYZYGY_SKIP_UNAFFECTED:-}" ]; then
     install_packages build  # for Python and git
     skipped=$(unaffected_tests)
-    echo "-- left out, because their subject has not changed (tests/selection/subjects.toml): ${skipped:-none}"
+    echo "-- left out, because their subject is as released or as in a run that passed (tests/selection/subjects.toml): ${skipped:-none}"
   fi
   build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} ${skipped:+--exclude-regex "^($skipped)\$"} \
     "${test_subset[@]}"
