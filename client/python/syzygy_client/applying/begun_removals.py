@@ -7,6 +7,7 @@ tells them apart, so that a retry or another region is not refused halfway. A la
 from typing import AbstractSet, Any, Set
 
 from ..analysis.stage.config import Key
+from ..database.table_access import may_read, require_read
 
 TABLE = "syzygy_begun_removals"
 
@@ -15,8 +16,13 @@ def begun_removals(connection: Any) -> Set[Key]:
     with connection.cursor() as cursor:
         if TABLE not in connection.introspection.table_names(cursor):
             return set()
+        require_read(connection, TABLE)
         cursor.execute(f"SELECT app, name FROM {TABLE}")
         return {(app, name) for app, name in cursor.fetchall()}
+
+
+def may_read_removals(connection: Any) -> bool:
+    return may_read(connection, TABLE)
 
 
 def record_removals(connection: Any, keys: AbstractSet[Key]) -> None:

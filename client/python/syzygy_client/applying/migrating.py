@@ -122,10 +122,12 @@ def watching(
         command.stderr.write(f"syzygy: warning: {text}")
 
     verifies = not (options.get("fake") or options.get("wait"))
-    base = with_online_steps(skipping_finished(base), verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn)
+    only_reads = any(options.get(name) for name in ("wait", *LOOKS_ONLY))
+    base = skipping_finished(base, only_reads)
+    base = with_online_steps(base, verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn, only_reads=only_reads)
     if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
         return base
-    base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options))
+    base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options), only_reads)
     return warning_about_large_tables(refusing_backfills(protecting_rows(restoring_removals(base))), warn)
 
 

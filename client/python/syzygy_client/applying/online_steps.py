@@ -10,14 +10,14 @@ from django.db.migrations.state import ProjectState
 from ..base.patching import replaced
 from ..online.in_tests import tests_steps
 from ..online.migration import Online, verify
-from ..online.position import ALL_DONE
+from ..online.position import ALL_DONE, may_read_positions
 from .executor import DjangoPlan
 from .skipped_steps import check_finishing
 from .unfinished_steps import Unfinished, key_of, replaced_by
 
 
 def with_online_steps(
-    base: Type[MigrationExecutor], verifies: bool, has_tenants: bool, warn: Callable[[str], None] = warnings.warn
+    base: Type[MigrationExecutor], verifies: bool, has_tenants: bool, warn: Callable[[str], None] = warnings.warn, only_reads: bool = False
 ) -> Type[MigrationExecutor]:
     """Use one class for a whole command, which is a first deployment if the database was empty when it first planned."""
 
@@ -34,9 +34,12 @@ def with_online_steps(
             for migration, backward in plan:
                 if isinstance(migration, Online):
                     self._prepare(migration, backward, WithOnlineSteps.apps_in_use)
-            if verifies and self.connection.vendor == "postgresql":
+            if verifies and self.connection.vendor == "postgresql" and self._uses_positions():
                 self._check_steps(plan)
             return [(migration, backward) for migration, backward in plan if backward or not self._is_implied(migration)]
+
+        def _uses_positions(self) -> bool:
+            return not only_reads or may_read_positions(self.connection)
 
         def _check_steps(self, plan: DjangoPlan) -> None:
             if plan:
@@ -66,7 +69,10 @@ def with_online_steps(
             parents = self.loader.graph.node_map[key_of(migration)].parents
             if any(parent.key not in self.loader.applied_migrations for parent in parents):
                 return False
-            return self.connection.vendor != "postgresql" or migration.position(self.connection, migration.finishes).read() is None
+            if self.connection.vendor != "postgresql":
+                return True
+            # Without the positions, it is pending, as Django's history says.
+            return self._uses_positions() and migration.position(self.connection, migration.finishes).read() is None
 
         def migrate(self, targets: Any, plan: Any = None, *args: Any, **named: Any) -> ProjectState:
             reverted = [migration for migration, backward in plan or () if backward]

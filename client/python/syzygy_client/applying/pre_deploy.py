@@ -31,7 +31,7 @@ from ..judging.losses import CONTENT_TYPE, Loss, losses, of_release, renames_in,
 from ..judging.order import Advice, keeping_values, order_advice
 from ..judging.run_sql import EXIT_NO_PLAN
 from ..judging.waiting import deferred
-from .begun_removals import begun_removals, record_removals
+from .begun_removals import begun_removals, may_read_removals, record_removals
 from .old_code.keeping import keeping
 from .package_removals import is_kept, removal_recipes
 
@@ -139,7 +139,7 @@ def pending_stages(connection: Any, loader: Any) -> Dict[str, str]:
 
 
 def pre_deploy_executor(
-    base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]], lacked: Optional[Lacked] = None
+    base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]], lacked: Optional[Lacked] = None, only_reads: bool = False
 ) -> Type[MigrationExecutor]:
     """An executor that plans only the pre-deploy steps, or raises :class:`AmbiguousPlan`. Without `warn`, it does not judge the release.
 
@@ -159,7 +159,7 @@ def pre_deploy_executor(
             unused = PreDeployExecutor.unused or _unused(self.loader, self.connection)
             inference, is_first = Inference(self.loader, self.connection), PreDeployExecutor.unused is None
             if not unused.database:
-                plan, asked = _pre_deploy_plan(inference, self.loader, plan, unused, warn if is_first else None)
+                plan, asked = _pre_deploy_plan(inference, self.loader, plan, unused, warn if is_first else None, only_reads)
                 if warn and is_first:
                     PreDeployExecutor.begun = {one.key for one in asked if one.has_late_copy}
             elif warn and is_first:
@@ -188,7 +188,10 @@ class PreDeployOption(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> Any:
         original = django_migrate.MigrationExecutor  # Django's command has no other hook for its executor
         if options.get("pre_deploy"):
-            django_migrate.MigrationExecutor = pre_deploy_executor(original, lambda text: self.stderr.write(f"syzygy: warning: {text}"))
+            only_reads = bool(options.get("plan") or options.get("check_unapplied"))
+            django_migrate.MigrationExecutor = pre_deploy_executor(
+                original, lambda text: self.stderr.write(f"syzygy: warning: {text}"), only_reads=only_reads
+            )
         try:
             return super().handle(*args, **options)
         finally:
@@ -258,7 +261,7 @@ def _unsafe(inference: Inference, loader: Any, pending: Set[Key]) -> Set[Key]:
 
 
 def _pre_deploy_plan(
-    inference: Inference, loader: Any, plan: DjangoPlan, unused: _Unused, warn: Optional[Callable[[str], None]]
+    inference: Inference, loader: Any, plan: DjangoPlan, unused: _Unused, warn: Optional[Callable[[str], None]], only_reads: bool = False
 ) -> Tuple[DjangoPlan, List[Loss]]:
     """Also returns the questions about the release, including those that are answered."""
     pending = {_key(migration) for migration, backward in plan if not backward}
@@ -273,7 +276,8 @@ def _pre_deploy_plan(
     asked: List[Loss] = []
     if warn and pending and not problems:  # until then, the stages are not final
         unapplied = set(loader.graph.nodes) - set(loader.applied_migrations)  # the whole release, also if the command names a target
-        begun = begun_removals(inference.connection)
+        is_unknown = only_reads and not may_read_removals(inference.connection)  # some have begun, or the table would not exist
+        begun = set(unapplied) if is_unknown else begun_removals(inference.connection)
         begun |= {key for key in unapplied if origins(loader.graph.nodes[key]) & begun}
         asked = of_release(inference, unapplied, {_key(migration) for migration, _ in steps}, begun)
     left = unanswered(inference, asked)

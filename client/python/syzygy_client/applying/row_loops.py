@@ -10,7 +10,7 @@ from ..daemon.progress import listening
 from ..database.rows.cursor import refuse_interrupted_revert
 
 
-def with_row_loops(base: Type[MigrationExecutor], say: Callable[[str], None]) -> Type[MigrationExecutor]:
+def with_row_loops(base: Type[MigrationExecutor], say: Callable[[str], None], only_reads: bool = False) -> Type[MigrationExecutor]:
     def printing(migration: Any) -> ContextManager[None]:
         return listening(migration, lambda progress: say(f"{migration}: {progress.note}"))
 
@@ -19,7 +19,7 @@ def with_row_loops(base: Type[MigrationExecutor], say: Callable[[str], None]) ->
             plan = super().migration_plan(targets, clean_start=clean_start)
             if not clean_start and not any(backward for _, backward in plan):
                 applied = [migration for key, migration in self.loader.disk_migrations.items() if key in self.loader.applied_migrations]
-                refuse_interrupted_revert(self.connection, applied)
+                refuse_interrupted_revert(self.connection, applied, applies=bool(plan) and not only_reads)
             for migration, _ in () if clean_start else plan:
                 require_form(migration)
                 if is_resumable(migration):

@@ -10,6 +10,7 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
 from ..analysis.stage.config import Key
+from .table_access import may_read, require_read
 
 TABLE = "syzygy_postponed_operations"
 
@@ -19,6 +20,7 @@ def postponed(connection: Any) -> Set[Key]:
     with connection.cursor() as cursor:
         if TABLE not in connection.introspection.table_names(cursor):
             return set()
+        require_read(connection, TABLE)
         cursor.execute(f"SELECT app, name FROM {TABLE}")
         return {(app, name) for app, name in cursor.fetchall()}
 
@@ -39,13 +41,15 @@ def origins(migration: Any) -> Set[Key]:
     return {(migration.app_label, one.migration) for one in migration.operations if getattr(one, "finishes_postponed", False)}
 
 
-def skipping_finished(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
+def skipping_finished(base: Type[MigrationExecutor], only_reads: bool = False) -> Type[MigrationExecutor]:
     """They count as applied from the start, because the state of every pending migration must describe the tables as they are."""
 
     class Skipping(base):
         def __init__(self, *args: Any, **named: Any) -> None:
             super().__init__(*args, **named)
             self.finished: List[Key] = []
+            if only_reads and not may_read(self.connection, TABLE):  # they are pending, as Django's history says
+                return
             while more := list(_finished(self.loader)):
                 self.loader.applied_migrations.update((key, self.recorder.Migration(app=key[0], name=key[1])) for key in more)
                 self.finished += more

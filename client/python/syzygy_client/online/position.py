@@ -6,6 +6,7 @@ without a row is therefore complete, whether it ran as steps or as written. The 
 
 from typing import Any, Dict, NamedTuple, Optional, Tuple
 
+from ..database.table_access import may_read, require_read
 from ..errors import SyzygyError
 
 TABLE = "syzygy_steps"
@@ -25,15 +26,14 @@ def positions(connection: Any) -> Dict[Tuple[str, str], Reached]:
         found = cursor.fetchone()
         if found is None:
             return {}
+        require_read(connection, TABLE)
         cursor.execute(f"SELECT app, name, checksum, done, begun FROM {_table_in(found[0])} ORDER BY 1, 2", [])
         return {(app, name): Reached(*reached) for app, name, *reached in cursor.fetchall()}
 
 
 def may_read_positions(connection: Any) -> bool:
     """A role that only runs the application may lack the privilege, because a newer release has created the table."""
-    with connection.cursor() as cursor:
-        cursor.execute("SELECT has_table_privilege(to_regclass(%s), 'SELECT')", [TABLE])
-        return bool(cursor.fetchone()[0])
+    return may_read(connection, TABLE)
 
 
 def _table_in(schema: str) -> str:

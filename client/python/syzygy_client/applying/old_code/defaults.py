@@ -15,6 +15,7 @@ from django.db.migrations.state import ProjectState
 from ...analysis.stage.config import is_third_party
 from ...analysis.stage.fields import has_shareable_default, implicit_default, is_required
 from ...database.column_defaults import drop_default, preserving_defaults, set_default
+from ...database.table_access import may_read, require_read
 from ...operations import DatabaseDefault
 
 TABLE = "syzygy_kept_defaults"
@@ -45,8 +46,14 @@ def kept_columns(connection: Any) -> List[Column]:
     with connection.cursor() as cursor:
         if TABLE not in connection.introspection.table_names(cursor):
             return []
+        require_read(connection, TABLE)
         cursor.execute(f"SELECT table_name, column_name FROM {TABLE} ORDER BY 1, 2")
         return [(table, column) for table, column in cursor.fetchall()]
+
+
+def has_kept_defaults(connection: Any) -> bool:
+    """A role that may not read the list leaves them to the role that applies migrations."""
+    return may_read(connection, TABLE) and bool(kept_columns(connection))
 
 
 def drop_kept_defaults(connection: Any) -> None:

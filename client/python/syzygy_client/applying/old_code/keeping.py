@@ -4,7 +4,7 @@ from typing import Any, Callable, Optional, Type
 
 from django.db.migrations.executor import MigrationExecutor
 
-from .defaults import drop_kept_defaults, keeping_defaults, kept_columns
+from .defaults import drop_kept_defaults, has_kept_defaults, keeping_defaults, kept_columns
 from .delete_actions import drop_kept_actions, has_kept_actions, keeping_actions
 from .removed_columns import drop_kept_removals, keeping_removals, kept_removals
 
@@ -15,7 +15,7 @@ def keeping(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]
 
 
 def has_kept(connection: Any) -> bool:
-    return bool(kept_columns(connection) or kept_removals(connection)) or has_kept_actions(connection)
+    return has_kept_defaults(connection) or bool(kept_removals(connection)) or has_kept_actions(connection)
 
 
 def drop_kept(connection: Any) -> None:

@@ -14,6 +14,7 @@ from django.db.models.signals import post_delete, post_save
 from ...analysis.loop_form import LoopRefused, loops_in
 from ...analysis.python.functions import name_of
 from ...errors import SyzygyError
+from ..table_access import may_read, require_read
 
 TABLE = "syzygy_row_cursors"
 RESTORED = "restored"  # what ``syzygy dropped restore`` writes into begun_with
@@ -139,11 +140,14 @@ class StoredCursor(Cursor):
         )
 
 
-def refuse_interrupted_revert(connection: Any, applied: Sequence[Any]) -> None:
+def refuse_interrupted_revert(connection: Any, applied: Sequence[Any], applies: bool = True) -> None:
     """Django's history still shows such a migration as applied, although some of its rows are reverted."""
     with_loops = {(migration.app_label, migration.name): migration for migration in applied if loops_in(migration.operations)}
     if not with_loops or not _has_table(connection):
         return
+    if not applies and not may_read(connection, TABLE):
+        return
+    require_read(connection, TABLE)
     for app, name, passed in _query(
         connection, f"SELECT app, name, passed FROM {TABLE} WHERE operation LIKE %s AND passed > 0", ["down %"]
     ):
