@@ -574,6 +574,29 @@ class MarkedBackfillTest(OnlineTest):
         self.assertEqual(self.shop.query("SELECT place < '(4,0)' FROM moved"), [(True,)])
         self.assertEqual(self.shop.query("SELECT id FROM shop_order WHERE note IS NULL"), [])
 
+    def test_the_linter_reports_a_value_that_earlier_batches_would_change(self) -> None:
+        counting = (
+            "CREATE TABLE counter (n int); CREATE TABLE fixed (n int);"
+            "CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE counter SET n = n + 1; RETURN NULL; END';"
+            "CREATE TRIGGER bump AFTER UPDATE ON shop_order FOR EACH ROW EXECUTE FUNCTION bump()"
+        )
+        self.shop.step("0002_count", f'migrations.RunSQL([{counting!r}], "")', "0001_initial", more='stage = "pre_deploy"')
+        ignore = "# syzygy:ignore backfill-obstacle because any count will do\n"
+        for comment, value, code in (
+            ("", "(SELECT n FROM counter)", 1),
+            (ignore, "(SELECT n FROM counter)", 0),
+            ("", "(SELECT n FROM fixed)", 0),
+            ("", "gen_random_uuid()", 0),
+            ("", "now()", 0),
+        ):
+            with self.subTest(comment + value):
+                sql = f"-- syzygy:backfill\nUPDATE shop_order SET note = {value} WHERE note IS NULL"
+                operation = f'\n        {comment}        migrations.RunSQL({sql!r}, "")'
+                self.shop.step("0003_fill", operation, "0002_count", more='stage = "post_deploy"')
+                self.manage("syzygysplit", "shop.0003")
+                said = self.manage("syzygylint", "--no-cache", "shop.0003", code=code)
+                self.assertEqual("each batch would see the changes of the earlier ones" in said, bool(code), said)
+
     def test_what_a_resumed_run_could_repeat_is_refused(self) -> None:
         for sql in (
             "UPDATE shop_order SET note = note || 'a'",

@@ -266,21 +266,16 @@ class Project:
             *(word for one in severities for word in ("--severity", one)),
             *self.options.get("flag", []),
         ]
-        told = json.loads(
-            run(
-                self.program,
-                ["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags],
-                directory,
-            )
-        )
+        told = self._run_linter(names, flags, directory)
         report.statements = told["statements"]
         report.assumptions = [
             one.replace("--server-version", "--flag=--server-version=…").replace("--database", "--flag=--database=URL")
             for one in told["assumptions"]
         ]
         steps = {key: self._steps(report, key) for key in wanted}
-        for one in told["findings"]:
-            key = keys[os.path.basename(one["file"])]
+        batched = {key for key in wanted if steps[key] and marked_operations(self.loader.graph.nodes[key])}
+        found = [(keys[os.path.basename(one["file"])], one) for one in told["findings"]]
+        for key, one in found + self._backfill_obstacles(batched, stages, flags):
             if _avoided_by(steps[key], one, stages[key]) or (steps[key] and self._concerns_new_model(key, one["rule"])):
                 continue
             operations, lines = files[key].operations, files[key].text.split("\n")
@@ -310,6 +305,28 @@ class Project:
             )
             if one.get("ignoredBecause") is not None:
                 report.findings[-1].ignored = one["ignoredBecause"]
+
+    def _run_linter(self, names: List[str], flags: List[str], directory: str) -> Any:
+        words = ["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags]
+        return json.loads(run(self.program, words, directory))
+
+    def _backfill_obstacles(self, batched: Set[Key], stages: Dict[Key, str], flags: List[str]) -> List[Tuple[Key, Dict[str, Any]]]:
+        """A run of its own: it needs the triggers of the whole history, and the other rules for a backfill assume that the program applies it."""
+        if not batched:
+            return []
+        _, plan = order(self.loader, set(self.loader.graph.nodes))
+        with for_all_schemas():
+            written = Writer(self.loader, self.connection, self._cache()).write([], plan)
+        files = self._files(plan, written, {key: stages.get(key, "") for key in plan})
+        with tempfile.TemporaryDirectory() as directory:
+            for key, one in files.items():
+                # The marker replaces the title, so that the lines keep their numbers.
+                text = "-- syzygy:backfill\n" + one.text.partition("\n")[2] if key in batched else one.text
+                with open(os.path.join(directory, one.name), "w", encoding="utf-8", newline="\n") as file:
+                    file.write(text)
+            keys = {files[key].name: key for key in batched}
+            findings = self._run_linter(list(keys), flags, directory)["findings"]
+        return [(keys[os.path.basename(one["file"])], one) for one in findings if one["rule"] == "backfill-obstacle"]
 
     @cached_property
     def _stale(self) -> Dict[Key, StaleSteps]:
