@@ -121,6 +121,7 @@ namespace syzygy::round {
   X(rebound_while_held, "TARGET_BUSY", "a target is rebound during a run") \
   X(votes_die_with_process, "votes", "a vote ends with the process that cast it") \
   X(votes_die_with_round, "votes", "a vote ends with a round that came to nothing") \
+  X(late_renewal_revives, "votes", "a renewal gives a vote back the process that has gone") \
   X(votes_twice, "votes", "a party has a vote for each plan that it ever had") \
   X(old_votes_count, "votes", "an old copy of the store brings withdrawn votes back") \
   X(nobody_stays, "votes", "the voter that completes the quorum exits too") \

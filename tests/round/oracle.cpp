@@ -912,6 +912,7 @@ Reply Oracle::run(const Renew& renew) {
       if (seat.who != renew.incarnation) continue;
       known = true;
       if (over(game) || seat.standing == Standing::kLeft) continue;
+      if (seat.until == Instant{}) continue;  // "only a join gives it a process again"
       if (game.state == State::kGathering && seat.deadline <= now_) continue;
       seat.standing = Standing::kLive;
       seat.absent = false;
@@ -1291,6 +1292,7 @@ void Oracle::unvote(Seat& seat) {
 void Oracle::go(Seat& seat) const {
   if (seat.standing == Standing::kLive && seat.vote_until > now_) {
     seat.absent = true;
+    seat.until = Instant{};
   } else {
     seat.standing = Standing::kLeft;
   }
@@ -1339,6 +1341,7 @@ Reply Oracle::stay_or_go(Game& game, Seat& seat) {
     return reply;
   }
   seat.absent = true;
+  seat.until = Instant{};
   return say(Verdict::kDone, game.id);
 }
 
@@ -1455,6 +1458,7 @@ void Oracle::gather_for_votes() {
       if (replaced) continue;
       again.seats.push_back(seat);
       again.seats.back().absent = true;
+      again.seats.back().until = Instant{};
       again.seats.back().declined_until = Instant{};
       again.seats.back().has_from = 0;
     }

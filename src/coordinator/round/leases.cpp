@@ -183,7 +183,8 @@ Reply on_renew(Draft& draft, const Renew& renew) {
     for (Member& member : round.members) {
       if (member.incarnation != renew.incarnation) continue;
       known = true;
-      if (is_final(round.state) || member.standing == Standing::kLeft) continue;
+      // A renewal may arrive after its process has left, or has been told that its round has ended.
+      if (is_final(round.state) || member.standing == Standing::kLeft || member.lease_until == Instant{}) continue;
       if (member.standing == Standing::kLapsed) {
         if (round.state == State::kGathering && member.deadline <= draft.now) continue;
         member.standing = Standing::kLive;

@@ -28,8 +28,11 @@ Reply acknowledge(Draft& draft, const Leave& leave) {
 
 void depart(Draft& draft, Round& round, const IncarnationId& incarnation, const std::string& reason) {
   for (Member& member : round.members) {
-    if (member.incarnation != incarnation || member.standing == Standing::kLeft || member.absent) continue;
-    if (leave_vote(draft, round, member, reason)) continue;
+    if (member.incarnation != incarnation || member.standing == Standing::kLeft) continue;
+    if (member.absent || leave_vote(draft, round, member, reason)) {
+      dismiss_process(member);
+      continue;
+    }
     const bool was_live = member.standing == Standing::kLive;
     member.standing = Standing::kLeft;
     if (was_live) draft.note(EventKind::kPartyLeft, &round, member).text = reason;

@@ -41,6 +41,8 @@ std::string stop_at_gate(Draft& draft, Round& round, std::size_t from, const Gat
 bool end_vote(Draft& draft, Round& round, Member& member, const std::string& why);
 // The member's process is gone, and its vote remains. False if it did not vote. (voting.cpp)
 bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& why);
+// Keeps only the vote. Unlike after an expired lease, no renewal brings the process back: it must join. (voting.cpp)
+void dismiss_process(Member& voter);
 // Ends the earlier votes of the party of `now`, which is voting in round `in`. Returns the time since which the party
 // has voted for this plan and release without a break. (voting.cpp)
 Instant end_other_votes(Draft& draft, const Round& in, const Member& now);

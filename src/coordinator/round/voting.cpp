@@ -72,6 +72,11 @@ bool leave_vote(Draft& draft, Round& round, Member& member, const std::string& w
   return true;
 }
 
+void dismiss_process(Member& voter) {
+  voter.absent = true;
+  voter.lease_until = Instant{};
+}
+
 Instant end_other_votes(Draft& draft, const Round& in, const Member& now) {
   Instant since = draft.now;
   for (Round& round : draft.record.rounds) {
@@ -181,7 +186,7 @@ void record_vote(Draft& draft, const Join& join, Member voter, StepSet steps, Re
     Member& member = *std::ranges::find(round.members, voter.incarnation, &Member::incarnation);
     if (amends) member.vote_until = voter.vote_until;  // narrowing has ended all of the party's votes
     if (must_stay(record, round, member)) return;
-    member.absent = true;
+    dismiss_process(member);
     if (amends && steps_of_member(record, round, join.party) == 0)
       end_vote(draft, round, member, "it lacks --deployed");
     reply.verdict = Verdict::kDone;
@@ -270,7 +275,7 @@ void reopen_with_votes(Draft& draft) {
       if (member.standing != Standing::kLive || member.vote_until <= draft.now) continue;
       if (!still_supports(record, member, plan, effective)) continue;
       votes.push_back(member);
-      votes.back().absent = true;
+      dismiss_process(votes.back());
       votes.back().declined_until = Instant{};
       votes.back().has_from = 0;
     }
