@@ -1,13 +1,13 @@
 #include "migration/schema/indirect_writes.h"
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <set>
 #include <utility>
 
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/text/keywords.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -36,14 +36,8 @@ bool writes_only_own_parent(const std::string& code, const WriteTarget& write, c
 }
 
 bool may_read_tables(const std::string& body) {
-  static constexpr std::array<std::string_view, 5> kUsersOfFrom = {"DISTINCT", "EXTRACT", "OVERLAY", "SUBSTRING",
-                                                                   "TRIM"};
-  const auto has = [&](std::string_view word) {
-    return find_keyword(Dialect::kPostgres, body, word) != std::string::npos;
-  };
-  // PL/pgSQL needs no SELECT, as in RETURN n FROM tallies.
-  return !references_of(Dialect::kPostgres, body).read.empty() || has("EXECUTE") ||
-         (has("FROM") && std::ranges::none_of(kUsersOfFrom, has));
+  return !references_of(Dialect::kPostgres, with_implied_selects(body)).read.empty() ||
+         find_keyword(Dialect::kPostgres, body, "EXECUTE") != std::string::npos;
 }
 
 // Whether the statement reads tables through a view or a routine, which may use any of their columns.
@@ -71,10 +65,12 @@ class IndirectWriteSearch {
     for (const KnownTrigger* trigger : fired_by(own)) {
       if (!own_triggers_.insert(trigger).second) continue;
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
+        writes_.push_back({.trigger = trigger->name, .target = write, .is_direct = true});
         if (updates_own_row(*trigger, write)) {
           add_own_triggers(write);
           add_key_actions(*trigger, write);
         } else if (!write.table.name.empty()) {
+          if (!write.assigned.empty()) note(*trigger, write);  // it may change a generated column of another row
           follow(*trigger, write);
         }
       }
@@ -91,7 +87,7 @@ class IndirectWriteSearch {
  private:
   // As in UPDATE posts SET search = ... WHERE id = NEW.id, in an update trigger of posts.
   [[nodiscard]] bool updates_own_row(const KnownTrigger& trigger, const WriteTarget& write) const {
-    if (change_.deletes || write.inserts || write.deletes || write.table.name != change_.table.name) return false;
+    if (change_.deletes || write.inserts || write.deletes || !same_object(write.table, change_.table)) return false;
     const KnownConstraint* const key = schema_.primary_key_of(change_.table);
     if (key == nullptr || key->columns.size() != 1) return false;
     const std::set<std::string> column = {key->columns.front()};

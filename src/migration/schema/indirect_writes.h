@@ -1,7 +1,7 @@
-// indirect_writes.h - what an UPDATE or a DELETE may write through code beyond its own table's trigger functions. Pure.
+// indirect_writes.h - what an UPDATE or a DELETE may write through triggers. Pure.
 //
-// That code is the routines which those functions call, and the triggers which foreign key actions and the writes of
-// other triggers fire. It is read as tokens, so each result is a guess.
+// It follows the table's own triggers, the routines which they call, and the triggers which foreign key actions and the
+// writes of other triggers fire. Their code is read as tokens, so each result is a guess.
 #pragma once
 
 #include <set>
@@ -24,11 +24,13 @@ struct RowChangeFacts {
 
 struct IndirectWrite {
   std::string trigger;
-  WriteTarget target;  // it has a table, even for an assignment to NEW
+  WriteTarget target;      // an assignment to NEW has no table if it is direct
+  bool is_direct = false;  // it is in the function of a trigger that fires for the statement's own rows
 };
 
-// Leaves out what the statement cannot notice: a write to a parent row that is being deleted, and an update of columns
-// that it does not use in a table that it reads only by name.
+// Has every direct write. Of the others, it leaves out what the statement cannot notice: a write to a parent row that
+// is being deleted, and an update of columns that it does not use in a table that it reads only by name. A direct
+// update of other rows also counts among the others.
 std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
                                            const KnownTriggers& triggers);
 

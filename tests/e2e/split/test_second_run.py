@@ -68,6 +68,14 @@ def trigger(event, table, code, prefix="on"):
 UNCOUNT = "UPDATE {} SET children = children - 1 WHERE id = OLD.parent"
 TALLY = trigger("AFTER DELETE", "edges", UNCOUNT.format("tallies"))
 TALLIED = "DELETE FROM nodes WHERE id IN (SELECT t.id FROM tallies t {})"
+COUNT_OF = "CREATE FUNCTION count_of(int) RETURNS int LANGUAGE plpgsql STABLE AS $$DECLARE n int; BEGIN {}; END$$;"
+COUNTED = "DELETE FROM nodes WHERE count_of(id) = 0"
+SHARES = """
+CREATE TABLE shares (id int, children int) PARTITION BY LIST (id);
+CREATE TABLE first_shares PARTITION OF shares FOR VALUES IN (0); CREATE TABLE other_shares PARTITION OF shares DEFAULT;
+INSERT INTO shares SELECT id, children FROM tallies;
+"""
+SHARED = "DELETE FROM nodes WHERE id IN (SELECT id FROM other_shares WHERE children = 0)"
 # What the schema adds to NODES, and a statement that reads its own effect through it.
 HIDDEN_COUNTERS = (
     (
@@ -114,6 +122,26 @@ HIDDEN_COUNTERS = (
         "CREATE TABLE other_arcs PARTITION OF arcs DEFAULT; INSERT INTO arcs TABLE edges;",
         "DELETE FROM nodes WHERE id NOT IN (SELECT parent FROM other_arcs)",
     ),
+    (COUNT_OF.format("RETURN children FROM tallies WHERE id = $1") + TALLY, COUNTED),
+    (COUNT_OF.format("RETURN count(*) FROM nodes WHERE parent = $1"), COUNTED),
+    (COUNT_OF.format("RETURN count(*) FROM edges WHERE parent = $1"), COUNTED),
+    (
+        COUNT_OF.format("n := trim(' ' FROM $1::text); RETURN children FROM tallies WHERE id IS NOT DISTINCT FROM n") + TALLY,
+        TALLIED.format("WHERE count_of(t.id) = 0"),
+    ),
+    (SHARES + trigger("AFTER DELETE", "nodes", UNCOUNT.format("shares")), SHARED),
+    (SHARES + trigger("AFTER DELETE", "edges", f"{UNCOUNT.format('first_shares')}; {UNCOUNT.format('shares')}"), SHARED),
+    (
+        "ALTER TABLE nodes ADD is_leaf bool GENERATED ALWAYS AS (children = 0) STORED;"
+        + trigger("AFTER UPDATE OF archived", "nodes", UNCOUNT.format("nodes")),
+        "UPDATE nodes SET archived = true WHERE is_leaf AND NOT archived",
+    ),
+    (
+        "ALTER TABLE nodes RENAME TO all_nodes; CREATE TABLE nodes (id int PRIMARY KEY, parent int, children int) PARTITION BY LIST (id);"
+        "CREATE TABLE other_nodes PARTITION OF nodes DEFAULT; INSERT INTO nodes SELECT id, parent, children FROM all_nodes;"
+        + trigger("AFTER DELETE", "nodes", UNCOUNT.format("other_nodes")),
+        "DELETE FROM nodes WHERE children = 0",
+    ),
 )
 BLOG = (
     """
@@ -123,6 +151,8 @@ CREATE TABLE posts (id int PRIMARY KEY, title text, slug text, touched date, hid
 CREATE TABLE comments (id int PRIMARY KEY, post int REFERENCES posts ON DELETE CASCADE, body text, touched date, hidden date);
 CREATE TABLE votes (comment int REFERENCES comments ON DELETE CASCADE);
 CREATE FUNCTION slugify(text) RETURNS text LANGUAGE sql IMMUTABLE AS $$SELECT trim(both '-' FROM lower($1))$$;
+CREATE FUNCTION excerpt(text) RETURNS text LANGUAGE plpgsql IMMUTABLE
+  AS 'DECLARE posts text := $1; BEGIN RETURN CASE WHEN $1 IS DISTINCT FROM posts THEN $1 ELSE trim(FROM posts) END; END';
 CREATE TABLE pages (id int PRIMARY KEY, title text, search text, touched date);
 """
     + trigger("AFTER UPDATE OF hidden", "posts", "UPDATE comments SET hidden = NEW.hidden WHERE post = NEW.id")
@@ -138,6 +168,7 @@ BESIDE_ORDINARY_TRIGGERS = (
     "DELETE FROM posts WHERE touched < '2020-01-01'",
     "UPDATE posts SET hidden = '2020-01-01', slug = slugify(title) WHERE slug IS NULL",
     "UPDATE pages SET title = 'old' WHERE touched < '2020-01-01'",
+    "UPDATE posts SET hidden = '2020-01-01', slug = excerpt(title) WHERE slug IS NULL",
     "DELETE FROM users WHERE words = 0",
     "UPDATE users SET code = lower(code) WHERE code <> lower(code)",
 )
@@ -253,6 +284,21 @@ class SecondRun(StepsTest):
                     (project.root / STEPS).unlink(missing_ok=True)
                     self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs in batches")
                     self.ends(0, project.run("check"))
+
+    def test_only_check_stops_batches_that_read_their_table_without_select(self):
+        project = self.started(base=NODES + COUNT_OF.format("RETURN count(*) FROM nodes WHERE parent = $1"))
+        recount = "UPDATE nodes SET children = count_of(id);\n"
+        self.ends(0, self.split(project, recount, "--stage", "post_deploy"), "cannot run in batches: it also uses nodes")
+        (project.root / STEPS).unlink(missing_ok=True)
+        (project.root / SOURCE).write_text(f"-- syzygy:backfill\n{COUNTED};\n")
+        self.ends(65, project.run("check"), "it also uses nodes through a view or function")
+        self.ends(0, self.deploy(project))  # 0.6.0 ran such backfills
+
+    def test_a_trigger_for_other_columns_does_not_prevent_a_second_run(self):
+        project = self.started(base=NODES + trigger("AFTER UPDATE OF parent", "nodes", UNCOUNT.format("nodes")))
+        statement = "UPDATE nodes SET archived = true WHERE children = 0"
+        self.assertFalse(self.second_run_changes_rows(project, statement, "nodes"))
+        self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs before the deployment and again")
 
     def test_a_routine_that_a_trigger_calls_is_followed(self):
         project = self.started(base=CARTS)

@@ -24,6 +24,7 @@ constexpr int kIndirectionDepthMax = 8;  // of views and routines within each ot
 // What one run changes. Names are without their schemas.
 struct FirstRun {
   std::set<std::string> tables;                        // its own, and all of those below
+  std::set<std::string> own_partitions;                // see tables_sharing_rows()
   std::map<std::string, CascadingReference> cascades;  // see deletes_nothing_more()
   std::set<std::string> changed_indirectly;  // other tables that triggers write, and those that share changed rows
   std::set<std::string> derived_columns;     // those that triggers, keys or expressions set
@@ -37,7 +38,8 @@ void add_changed_table(const ObjectName& table, const Schema& schema, FirstRun& 
 void add_trigger_write(const WriteTarget& target, const Action& change, const Schema& schema, FirstRun& run) {
   const bool writes_own_table = target.table.name == change.object.name;
   if (target.table.name.empty()) run.derived_columns.insert(target.assigned.begin(), target.assigned.end());
-  if (writes_own_table && !target.assigned.empty()) {
+  const bool reaches_own_rows = writes_own_table || run.own_partitions.contains(target.table.name);
+  if (reaches_own_rows && !target.assigned.empty()) {
     run.set_in_other_rows.insert(target.assigned.begin(), target.assigned.end());
     run.set_in_other_rows.merge(generated_columns(schema, change.object));
   }
@@ -45,16 +47,6 @@ void add_trigger_write(const WriteTarget& target, const Action& change, const Sc
   if (target.table.name.empty() || is_own_update) return;
   run.changed_indirectly.insert(target.table.name);
   add_changed_table(target.table, schema, run);
-}
-
-void add_own_triggers(const Action& change, const Schema& schema, FirstRun& run) {
-  for (const KnownTrigger* trigger : schema.triggers().of(change.object)) {
-    const op::CreateTrigger& events = trigger->definition;
-    const bool fires = change.is<op::Delete>() ? events.fires_on_delete : events.fires_on_update.has_value();
-    if (!fires || !trigger->fires_for_application()) continue;
-    for (const WriteTarget& target : write_targets(Dialect::kPostgres, trigger->code))
-      add_trigger_write(target, change, schema, run);
-  }
 }
 
 void add_key_action(const KeyAction& action, const Action& change, const SqlReferences& references,
@@ -81,7 +73,8 @@ void add_key_action(const KeyAction& action, const Action& change, const SqlRefe
 
 FirstRun first_run_of(const std::string& statement, const Action& change, const Schema& schema) {
   FirstRun run;
-  add_changed_table(change.object, schema, run);
+  run.tables.insert(change.object.name);
+  run.changed_indirectly = run.own_partitions = tables_sharing_rows(schema, change.object);
   const bool deletes = change.is<op::Delete>();
   const std::set<std::string> assigned(columns_of(change).begin(), columns_of(change).end());
   const SqlReferences references = references_of(Dialect::kPostgres, statement);
@@ -89,7 +82,6 @@ FirstRun first_run_of(const std::string& statement, const Action& change, const 
       deletes ? actions_of_delete(schema, change.object) : actions_of_update(schema, change.object, assigned);
   for (const KeyAction& action : actions) add_key_action(action, change, references, schema, run);
   run.cascades.erase(change.object.name);
-  add_own_triggers(change, schema, run);
   const RowChangeFacts facts{change.object, deletes, assigned, references, actions};
   for (const IndirectWrite& write : indirect_writes(facts, schema, schema.triggers()))
     add_trigger_write(write.target, change, schema, run);

@@ -11,6 +11,7 @@
 #include "migration/schema/table_indexes.h"
 #include "migration/sql/editing/batch_key.h"
 #include "migration/sql/generated/split_output.h"
+#include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -67,8 +68,11 @@ std::string obstacle_in_definitions(const BatchCandidate& candidate, const Batch
       used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation,
                       outline_of_view(candidate.schema, relation)});
     }
-    for (const std::string& function : names.functions)
-      used.push_back({function, UsedDefinition::Kind::kFunction, candidate.triggers.body_of(function)});
+    // The applier reads a body as it is, because it must still run the backfills that earlier releases accepted.
+    for (const std::string& function : names.functions) {
+      used.push_back(
+          {function, UsedDefinition::Kind::kFunction, with_implied_selects(candidate.triggers.body_of(function))});
+    }
     for (const UsedDefinition& definition : used) {
       if (std::string why = check.why_not(definition, indirect); !why.empty()) return why;
     }
@@ -113,14 +117,19 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
   const std::vector<KeyAction> actions = key_actions_of(candidate);
   BatchedTable facts;
   const RowChangeFacts change{candidate.table, statement.deletes, statement.assigned, statement.references, actions};
+  const std::set<std::string> own_partitions = tables_sharing_rows(candidate.schema, candidate.table);
+  std::set<std::string> written;
   for (const IndirectWrite& write : indirect_writes(change, candidate.schema, candidate.triggers)) {
-    if (write.target.table.name == candidate.table.name) {
+    const ObjectName& table = write.target.table;
+    const bool is_own_table = table.name.empty() || table.name == candidate.table.name;
+    if (is_own_table && write.is_direct) continue;  // backfill_obstacle() judges it
+    if (is_own_table || own_partitions.contains(table.name)) {
       return "the trigger " + write.trigger + " may change other rows of " + statement.table_sql +
              ", so each batch would see the changes of the earlier ones. Remove the marker";
     }
-    if (facts.cascades_to.insert(write.target.table.name).second)
-      facts.cascades_to.merge(tables_sharing_rows(candidate.schema, write.target.table));
+    if (written.insert(table.name).second) facts.cascades_to.merge(tables_sharing_rows(candidate.schema, table));
   }
+  facts.cascades_to.merge(written);
   for (const KeyAction& action : actions)
     facts.cascades_to.merge(tables_sharing_rows(candidate.schema, action.child->name));
   return facts.cascades_to.empty() ? "" : obstacle_in_definitions(candidate, facts);

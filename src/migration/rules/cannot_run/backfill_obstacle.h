@@ -19,6 +19,7 @@ struct BatchCandidate {
 };
 
 // Why the applier would refuse to run the statement in batches, and what to do. Empty if it may not refuse.
+// Unlike the applier, this also sees a table that a function reads without SELECT.
 std::string backfill_obstacle(const BatchCandidate& candidate);
 std::string backfill_obstacle(const Subject& subject);
 

@@ -106,4 +106,16 @@ std::set<std::string> names_called_in(std::string_view body) {
   return names;
 }
 
+std::string with_implied_selects(std::string_view body) {
+  const TokenList tokens(Dialect::kPostgres, body);
+  std::string code;
+  std::size_t begin = 0;
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    if (tokens[i].kind != LexemeKind::kSemicolon && i + 1 < tokens.size()) continue;
+    code.append(" SELECT ").append(body.substr(begin, tokens[i].end() - begin));
+    begin = tokens[i].end();
+  }
+  return code;
+}
+
 }  // namespace syzygy::migration

@@ -25,4 +25,8 @@ bool may_read_column(std::string_view body, const std::string& table, const std:
 // The names that a parenthesis follows, which include those of the routines that the function calls.
 std::set<std::string> names_called_in(std::string_view body);
 
+// PL/pgSQL runs each expression as a SELECT, so RETURN n FROM tallies reads a table. This puts that keyword before
+// every statement of a routine, so that references_of() finds the table. The result is not valid SQL.
+std::string with_implied_selects(std::string_view body);
+
 }  // namespace syzygy::migration
