@@ -105,7 +105,9 @@ class IndirectWriteSearch {
   }
 
   [[nodiscard]] std::vector<const KnownTrigger*> fired_by(const WriteTarget& write) const {
-    std::vector<const KnownTrigger*> fired = triggers_.of(write.table);
+    std::vector<const KnownTrigger*> fired;
+    for (const ObjectName& table : tables_with_rows_of(schema_, write.table))
+      std::ranges::copy(triggers_.of(table), std::back_inserter(fired));
     std::erase_if(fired, [&](const KnownTrigger* trigger) {
       return !fires(trigger->definition, write) || !trigger->fires_for_application() || is_split_helper(trigger->name);
     });
@@ -204,15 +206,9 @@ std::set<std::string> generated_columns(const Schema& schema, const ObjectName& 
 
 std::set<std::string> tables_sharing_rows(const Schema& schema, const ObjectName& table) {
   std::set<std::string> names;
-  for (std::vector<const KnownTable*> below = schema.partitions_of(table); !below.empty();) {
-    const ObjectName& partition = below.back()->name;
-    below.pop_back();
-    if (names.insert(partition.name).second)
-      std::ranges::copy(schema.partitions_of(partition), std::back_inserter(below));
+  for (const ObjectName& other : tables_with_rows_of(schema, table)) {
+    if (other != table) names.insert(other.name);
   }
-  const KnownTable* above = schema.find_table(table);
-  while (above != nullptr && !above->parent.name.empty() && names.insert(above->parent.name).second)
-    above = schema.find_table(above->parent);
   return names;
 }
 

@@ -23,6 +23,10 @@ struct KeyAction {
 // `body` is that of a foreign key's definition.
 bool has_update_action(const std::optional<std::string>& body);
 
+// The table, its partitions and the tables that it is a partition of, at any depth. The foreign keys and the triggers
+// of each apply to some of its rows.
+std::vector<ObjectName> tables_with_rows_of(const Schema& schema, const ObjectName& table);
+
 // These include the actions that other actions set off, each once.
 std::vector<KeyAction> actions_of_delete(const Schema& schema, const ObjectName& table);
 std::vector<KeyAction> actions_of_update(const Schema& schema, const ObjectName& table,

@@ -75,6 +75,11 @@ CREATE TABLE shares (id int, children int) PARTITION BY LIST (id);
 CREATE TABLE first_shares PARTITION OF shares FOR VALUES IN (0); CREATE TABLE other_shares PARTITION OF shares DEFAULT;
 INSERT INTO shares SELECT id, children FROM tallies;
 """
+PARTITIONED = """
+DROP TABLE edges; ALTER TABLE nodes RENAME TO all_nodes;
+CREATE TABLE nodes (id int PRIMARY KEY, parent int, children int) PARTITION BY LIST (id);
+CREATE TABLE other_nodes PARTITION OF nodes DEFAULT; INSERT INTO nodes SELECT id, parent, children FROM all_nodes;
+"""
 SHARED = "DELETE FROM nodes WHERE id IN (SELECT id FROM other_shares WHERE children = 0)"
 # What the schema adds to NODES, and a statement that reads its own effect through it.
 HIDDEN_COUNTERS = (
@@ -136,11 +141,14 @@ HIDDEN_COUNTERS = (
         + trigger("AFTER UPDATE OF archived", "nodes", UNCOUNT.format("nodes")),
         "UPDATE nodes SET archived = true WHERE is_leaf AND NOT archived",
     ),
+    (PARTITIONED + trigger("AFTER DELETE", "nodes", UNCOUNT.format("other_nodes")), "DELETE FROM nodes WHERE children = 0"),
+    (PARTITIONED + trigger("AFTER DELETE", "nodes", UNCOUNT.format("nodes")), "DELETE FROM other_nodes WHERE children = 0"),
+    (PARTITIONED + trigger("AFTER DELETE", "other_nodes", UNCOUNT.format("nodes")), "DELETE FROM nodes WHERE children = 0"),
+    (PARTITIONED, "DELETE FROM nodes WHERE id NOT IN (SELECT parent FROM other_nodes WHERE parent > 0)"),
     (
-        "ALTER TABLE nodes RENAME TO all_nodes; CREATE TABLE nodes (id int PRIMARY KEY, parent int, children int) PARTITION BY LIST (id);"
-        "CREATE TABLE other_nodes PARTITION OF nodes DEFAULT; INSERT INTO nodes SELECT id, parent, children FROM all_nodes;"
-        + trigger("AFTER DELETE", "nodes", UNCOUNT.format("other_nodes")),
-        "DELETE FROM nodes WHERE children = 0",
+        PARTITIONED + "CREATE TABLE arcs (node int REFERENCES nodes ON DELETE CASCADE, parent int);"
+        "INSERT INTO arcs SELECT id, parent FROM nodes WHERE id > 1;",
+        "DELETE FROM other_nodes WHERE id NOT IN (SELECT parent FROM arcs)",
     ),
 )
 BLOG = (

@@ -53,7 +53,8 @@ void add_key_action(const KeyAction& action, const Action& change, const SqlRefe
                     const Schema& schema, FirstRun& run) {
   const KnownConstraint& key = *action.key;
   const ObjectName& child = action.child->name;
-  const bool clears = action.on_delete && key.on_delete == "SET NULL" && !same_object(child, change.object);
+  const bool has_own_rows = same_object(child, change.object) || run.own_partitions.contains(child.name);
+  const bool clears = action.on_delete && key.on_delete == "SET NULL" && !has_own_rows;
   const std::vector<std::string>& referenced = key.definition.target_columns;
   const bool is_only_reference = same_object(key.other, change.object) && key.columns.size() == 1 &&
                                  referenced.size() == 1 && !run.cascades.contains(child.name);
@@ -62,8 +63,7 @@ void add_key_action(const KeyAction& action, const Action& change, const SqlRefe
   reference.referenced = is_only_reference ? referenced.front() : "";
   if (clears) reference.cleared.insert(key.columns.begin(), key.columns.end());
   // The columns of a table that the statement does not read may have the names of those that it does.
-  const bool is_visible =
-      same_object(child, change.object) || std::ranges::count(references.read, child.name, &ObjectName::name) > 0;
+  const bool is_visible = has_own_rows || std::ranges::count(references.read, child.name, &ObjectName::name) > 0;
   if (is_visible && !action.deletes_child()) {
     if (!clears) run.set_in_other_rows.insert(key.columns.begin(), key.columns.end());
     run.set_in_other_rows.merge(generated_columns(schema, child));

@@ -59,12 +59,14 @@ std::string outline_of_view(const Schema& schema, const ObjectName& relation) {
 
 std::string obstacle_in_definitions(const BatchCandidate& candidate, const BatchedTable& facts) {
   DefinitionCheck check(Dialect::kPostgres, candidate.statement, facts);
+  const std::vector<ObjectName> targets = tables_with_rows_of(candidate.schema, candidate.statement.table);
   for (bool indirect = false; !check.is_done(); indirect = true) {
     const DefinitionCheck::Names names = check.take_names();
     std::vector<UsedDefinition> used;
     for (const ObjectName& relation : names.relations) {
-      const bool is_target =
-          same_object({ObjectKind::kTable, relation.schema, relation.name}, candidate.statement.table);
+      const bool is_target = std::ranges::any_of(targets, [&](const ObjectName& target) {
+        return same_object({ObjectKind::kTable, relation.schema, relation.name}, target);
+      });
       used.push_back({relation.name, is_target ? UsedDefinition::Kind::kTarget : UsedDefinition::Kind::kRelation,
                       outline_of_view(candidate.schema, relation)});
     }
