@@ -1,10 +1,11 @@
-"""Prints a regular expression for the tests of tests/selection/subjects.toml that need not run: ``unaffected_tests.py RECORDS [--passed]``.
+"""Prints a regular expression for the tests of tests/selection/subjects.toml that need not run: ``unaffected_tests.py RECORDS PENDING``.
 
 A test need not run if its subject has not changed (see changes.py), or if it has passed with the same subject before.
-With --passed, it records in the directory RECORDS that every test has passed with its present subject.
+The directory PENDING gets the records of the other tests. Copy them to RECORDS once those tests have passed.
 """
 
 import hashlib
+import shutil
 import sys
 import tomllib
 from pathlib import Path
@@ -29,29 +30,23 @@ def digest(root: Path, tests: str, subject: list[str]) -> str:
     return hashlib.sha256(repr((tests, contents)).encode()).hexdigest()
 
 
-def unaffected_tests(root: Path, records: Path) -> list[str]:
+def unaffected_tests(root: Path, records: Path, pending: Path) -> list[str]:
+    shutil.rmtree(pending, ignore_errors=True)
+    for directory in (records, pending):
+        directory.mkdir(parents=True, exist_ok=True)
     subjects = read_subjects(root)
     changed = changed_files(root)
     if changed is None:
         return []
-    return [
-        tests
-        for tests, subject in subjects.items()
-        if not any(path.is_relative_to(root / name) for name in subject for path in changed)
-        or (records / digest(root, tests, subject)).exists()
-    ]
-
-
-def record_passes(root: Path, records: Path) -> None:
-    if changed_files(root) is None:  # this may be no clone, and nothing is left out here
-        return
-    records.mkdir(parents=True, exist_ok=True)
-    for tests, subject in read_subjects(root).items():
-        (records / digest(root, tests, subject)).touch()
+    unaffected = []
+    for tests, subject in subjects.items():
+        record = digest(root, tests, subject)
+        if (records / record).exists() or not any(path.is_relative_to(root / name) for name in subject for path in changed):
+            unaffected.append(tests)
+        else:
+            (pending / record).touch()
+    return unaffected
 
 
 if __name__ == "__main__":
-    if sys.argv[2:] == ["--passed"]:
-        record_passes(ROOT, Path(sys.argv[1]))
-    else:
-        print("|".join(unaffected_tests(ROOT, Path(sys.argv[1]))))
+    print("|".join(unaffected_tests(ROOT, Path(sys.argv[1]), Path(sys.argv[2]))))

@@ -3,6 +3,8 @@
 
 slow_labels='long|planted|compare'  # what ./dev test --all leaves to ./dev check
 costly_labels='needs-migration-tools|needs-helm|browser'  # the checks tools, charts and dashboard, whose programs take minutes to install
+passed_subjects=${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/passed-subjects
+pending_subjects=build/pending-subjects
 scratch=
 
 # Passing tests are listed on a terminal, but not in a log, where they would hide the failures.
@@ -89,14 +91,12 @@ build_and_test() {
   run_tests "$preset" "$@"
 }
 
-unaffected_tests() { python3 -B cmake/unaffected_tests.py "${XDG_CACHE_HOME:-$HOME/.cache}/syzygy/subjects" "$@"; }
-
 # test_suite LABELS [REGEX]: runs the tests that have none of these labels.
 test_suite() {
   local skipped=
   if [ -n "${SYZYGY_SKIP_UNAFFECTED:-}" ]; then
     install_packages build  # for Python and git
-    skipped=$(unaffected_tests)
+    skipped=$(python3 -B cmake/unaffected_tests.py "$passed_subjects" "$pending_subjects")
     echo "-- left out, because their subject is as released or as in a run that passed (tests/selection/subjects.toml): ${skipped:-none}"
   fi
   build_and_test dev test_programs test --label-exclude "^($1)\$" ${2:+--tests-regex "$2"} ${skipped:+--exclude-regex "^($skipped)\$"} \
@@ -131,7 +131,7 @@ command_test() {
     unit) test_unit "${2:-}" ;;
     --all)
       test_suite "$slow_labels" "${2:-}"
-      [ -z "${SYZYGY_SKIP_UNAFFECTED:-}" ] || [ -n "${2:-}" ] || unaffected_tests --passed
+      [ -z "${SYZYGY_SKIP_UNAFFECTED:-}" ] || [ -n "${2:-}" ] || cp -rT "$pending_subjects" "$passed_subjects"
       ;;
     *) test_suite "$slow_labels" "$1" ;;
   esac

@@ -308,23 +308,28 @@ class SelectionTest(MiniatureProject):
             self.execute("./dev", *command.split())
             self.assertEqual(set(self.events()) & (charts | dashboard | tools | together), expected, command)
 
+    def skipping(self, tests: str) -> dict[str, str]:
+        """The environment of a run that leaves out these tests. Its record is cache/syzygy/passed-subjects/record."""
+        self.write("build/pending-subjects/record", "")
+        self.write("cmake/unaffected_tests.py", f"import os, sys; os.makedirs(sys.argv[1], exist_ok=True); print({tests!r})")
+        return {"SYZYGY_SKIP_UNAFFECTED": "1", "XDG_CACHE_HOME": str(self.root / "cache")}
+
     def test_unaffected_tests_and_their_tools_are_left_out_only_on_request(self) -> None:
-        self.write("cmake/unaffected_tests.py", "print('e2e_charts|e2e_dash.*|e2e_g')")
-        self.execute("./dev", "test", "--all", SYZYGY_SKIP_UNAFFECTED="1")
+        self.execute("./dev", "test", "--all", **self.skipping("e2e_charts|e2e_dash.*|e2e_g"))
         self.assertEqual({event for event in self.events() if event.startswith("e2e_")}, {"e2e_capture", "e2e_gate", "e2e_tools"})
         self.assertNotIn("helm", " ".join(self.events()))
         self.execute("./dev", "test", "--all")
         self.assertIn("e2e_charts", self.events())
 
     def test_only_a_whole_run_that_passes_is_recorded(self) -> None:
-        self.write("cmake/unaffected_tests.py", "import sys; print(*sys.argv[2:], file=open('events', 'a'))")
-        self.execute("./dev", "test", "--all", "parser", SYZYGY_SKIP_UNAFFECTED="1")
+        skipping, record = self.skipping(""), self.root / "cache/syzygy/passed-subjects/record"
+        self.execute("./dev", "test", "--all", "parser", **skipping)
         self.write("fail-install", "")
-        self.execute("./dev", "test", "--all", status=1, SYZYGY_SKIP_UNAFFECTED="1")
-        self.assertNotIn("--passed", self.events())
+        self.execute("./dev", "test", "--all", status=1, **skipping)
+        self.assertFalse(record.exists())
         (self.root / "fail-install").unlink()
-        self.execute("./dev", "test", "--all", SYZYGY_SKIP_UNAFFECTED="1")
-        self.assertEqual(self.events()[-1], "--passed")
+        self.execute("./dev", "test", "--all", **skipping)
+        self.assertTrue(record.exists())
 
     def test_the_corpus_check_builds_nothing_for_a_named_program(self) -> None:
         self.execute("./dev", "check", "corpus", SYZYGY="/usr/bin/syzygy", SYZYGY_CORPUS="guac umami")

@@ -16,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "cmake"))
 import changes
 import gcc_changes
 import tidy_changes
-from unaffected_tests import SUBJECTS, record_passes, unaffected_tests
+from unaffected_tests import SUBJECTS, unaffected_tests
 
 # ./dev test does not install clang-tidy. This substitute logs its last argument, and fails if that file contains the word "finding".
 CLANG_TIDY = """#!/bin/sh
@@ -82,34 +82,49 @@ class SubjectsTest(Repository):
     def setUp(self):
         super().setUp()
         self.append(SUBJECTS, 'plan = ["src/plan"]\nrules = ["src/rules/rules.cpp"]\n')
-        self.records = self.scratch / "records"
+
+    def unaffected(self):
+        return unaffected_tests(self.root, self.scratch / "records", self.scratch / "pending")
+
+    def record_passes(self):
+        shutil.copytree(self.scratch / "pending", self.scratch / "records", dirs_exist_ok=True)
+
+    def test_only_what_has_run_is_recorded(self):
+        self.append("src/plan/plan.cpp")
+        self.git("commit", "--all", "--message", "plan")
+        self.append("src/rules/rules.cpp")
+        with mock.patch.dict("os.environ", SYZYGY_TIDY_BASE="HEAD"):
+            self.assertEqual(self.unaffected(), ["plan"])
+        self.append("src/rules/rules.cpp")  # during the run
+        self.record_passes()
+        self.assertEqual(self.unaffected(), [])
 
     def test_a_test_that_has_passed_runs_again_only_after_a_further_change(self):
         self.append("src/rules/rules.cpp")
         self.append("src/plan/plan.cpp")
-        self.assertEqual(unaffected_tests(self.root, self.records), [])
-        record_passes(self.root, self.records)
-        self.assertEqual(unaffected_tests(self.root, self.records), ["plan", "rules"])
+        self.assertEqual(self.unaffected(), [])
+        self.record_passes()
+        self.assertEqual(self.unaffected(), ["plan", "rules"])
         self.append("src/rules/rules.cpp")
-        self.assertEqual(unaffected_tests(self.root, self.records), ["plan"])
+        self.assertEqual(self.unaffected(), ["plan"])
         self.append("src/plan/new.h")
-        self.assertEqual(unaffected_tests(self.root, self.records), [])
+        self.assertEqual(self.unaffected(), [])
 
     def test_a_test_runs_if_a_file_of_its_subject_is_edited_or_deleted(self):
         self.append("src/planner.cpp")
-        self.assertEqual(unaffected_tests(self.root, self.records), ["plan", "rules"])
+        self.assertEqual(self.unaffected(), ["plan", "rules"])
         self.append("src/rules/rules.cpp")
-        self.assertEqual(unaffected_tests(self.root, self.records), ["plan"])
+        self.assertEqual(self.unaffected(), ["plan"])
         (self.root / "src/plan/plan.h").unlink()
-        self.assertEqual(unaffected_tests(self.root, self.records), [])
+        self.assertEqual(self.unaffected(), [])
 
     def test_every_test_runs_in_a_clone_without_the_release(self):
         self.git("tag", "--delete", "v1")
-        self.assertEqual(unaffected_tests(self.root, self.records), [])
+        self.assertEqual(self.unaffected(), [])
 
     def test_a_subject_must_exist(self):
         shutil.rmtree(self.root / "src/plan")
-        self.assertRaisesRegex(SystemExit, "lists src/plan, which does not exist", unaffected_tests, self.root, self.records)
+        self.assertRaisesRegex(SystemExit, "lists src/plan, which does not exist", self.unaffected)
 
 
 class SelectionTest(Repository):
