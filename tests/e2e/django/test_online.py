@@ -582,20 +582,20 @@ class MarkedBackfillTest(OnlineTest):
         )
         self.shop.step("0002_count", f'migrations.RunSQL([{counting!r}], "")', "0001_initial", more='stage = "pre_deploy"')
         ignore = "# syzygy:ignore backfill-obstacle because any count will do\n"
-        for comment, value, code in (
-            ("", "(SELECT n FROM counter)", 1),
-            (ignore, "(SELECT n FROM counter)", 0),
-            ("", "(SELECT n FROM fixed)", 0),
-            ("", "gen_random_uuid()", 0),
-            ("", "now()", 0),
+        for comment, value, warns in (
+            ("", "(SELECT n FROM counter)", True),
+            (ignore, "(SELECT n FROM counter)", False),
+            ("", "(SELECT n FROM fixed)", False),
+            ("", "gen_random_uuid()", False),
+            ("", "now()", False),
         ):
             with self.subTest(comment + value):
                 sql = f"-- syzygy:backfill\nUPDATE shop_order SET note = {value} WHERE note IS NULL"
                 operation = f'\n        {comment}        migrations.RunSQL({sql!r}, "")'
                 self.shop.step("0003_fill", operation, "0002_count", more='stage = "post_deploy"')
                 self.manage("syzygysplit", "shop.0003")
-                said = self.manage("syzygylint", "--no-cache", "shop.0003", code=code)
-                self.assertEqual("each batch would see the changes of the earlier ones" in said, bool(code), said)
+                said = self.manage("syzygylint", "--no-cache", "shop.0003")
+                self.assertEqual("may give another result in batches" in said, warns, said)
 
     def test_what_a_resumed_run_could_repeat_is_refused(self) -> None:
         for sql in (

@@ -1,7 +1,7 @@
 """Advice in terms of Django operations for the rules of `syzygy lint`, and the rules that exist only for Django."""
 
 import re
-from typing import Dict, NamedTuple, Tuple
+from typing import Any, Dict, NamedTuple, Tuple
 
 from ..analysis.loop_form import FORM
 
@@ -209,3 +209,13 @@ def for_django(advice: str) -> str:
 
 def rules_of(name: str) -> Tuple[str, ...]:
     return MIGRATION_LINTER.get(name, (name,))
+
+
+def as_doubt(obstacle: Dict[str, Any]) -> Dict[str, Any]:
+    """A finding of backfill-obstacle. `syzygy migrate` refuses such batches, but Django's runs them, and they may be right."""
+    return {
+        **obstacle,
+        "severity": "warning",
+        "message": obstacle["message"].replace("cannot run in batches", "may give another result in batches"),
+        "why": "Each batch computes its values again, and sees what the earlier batches and their triggers have changed.",
+    }

@@ -23,7 +23,7 @@ from ...analysis.stage.verdict import Kind
 from ...base.program import Failed, run
 from ...base.tenants_backend import for_all_schemas
 from ...database.dropped import config as copy_config
-from ...judging.advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, for_django, rule_of_operation, rules_of
+from ...judging.advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, as_doubt, for_django, rule_of_operation, rules_of
 from ...judging.checks import applied_in
 from ...judging.findings import review_in
 from ...judging.inference import Inference, Origin, regenerating
@@ -326,7 +326,7 @@ class Project:
                     file.write(text)
             keys = {files[key].name: key for key in batched}
             findings = self._run_linter(list(keys), flags, directory)["findings"]
-        return [(keys[os.path.basename(one["file"])], one) for one in findings if one["rule"] == "backfill-obstacle"]
+        return [(keys[os.path.basename(one["file"])], as_doubt(one)) for one in findings if one["rule"] == "backfill-obstacle"]
 
     @cached_property
     def _stale(self) -> Dict[Key, StaleSteps]:
