@@ -415,9 +415,10 @@ std::optional<Happening> Session::Impl::reread() {
   reread_at_ = plus(reread_last_, options_.reread_every);
   if (!read) return RereadFailed{std::move(read.error())};
   cut_to_prefix(read->plan, prefix_);
-  if (same_plan(read->plan, pending_.plan) && same_database(*read, pending_)) return std::nullopt;
+  if (!may_have_left_ && same_plan(read->plan, pending_.plan) && same_database(*read, pending_)) return std::nullopt;
   // Unless it leaves first, the daemon would count this process in two rounds. So it stays, and retries soon.
   if (!say_goodbye("the pending migrations have changed")) {
+    may_have_left_ = true;
     reread_at_ = plus(BootClock::now(), std::min(options_.reread_every, options_.leave_bound));
     return std::nullopt;
   }
@@ -573,6 +574,7 @@ void Session::Impl::join_again() {
     self_.round = RoundId();
     self_.settling = false;
   }
+  may_have_left_ = false;
   phase_ = Phase::kRead;
   cause_ = ReadCause::kAgain;
   // A daemon that ends every round at once must not be joined in a tight loop.

@@ -161,6 +161,7 @@ class Session::Impl {
   BootTime joined_at_{};
   BootTime reread_at_ = BootTime::max();
   BootTime reread_last_{};
+  bool may_have_left_ = false;  // a leave was not answered, and only a join brings back a voter that has left
   struct Told {
     Ending ending = Ending::kApplied;
     View view;

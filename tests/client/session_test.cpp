@@ -688,6 +688,23 @@ TEST_F(SessionTest, WhatIsPendingIsReadAgainWhileItGathers) {
   EXPECT_EQ(daemon.joins[1].plan().steps_size(), 1);
 }
 
+TEST_F(SessionTest, AfterAnUnansweredLeaveItJoinsAgainEvenWithItsFirstPlan) {
+  auto mine = options();
+  mine.reread_every = milliseconds(20);
+  mine.leave_bound = milliseconds(100) * slowness();
+  const auto first = plan;
+  mine.read_pending = [&, read = mine.read_pending](ReadCause cause) {
+    plan = causes.size() == 1 ? plan_of({"0005"}) : first;
+    return read(cause);
+  };
+  daemon.on_leave = [&](auto& context, auto& request, auto&) {
+    return request.request().sequence() == 2 ? daemon.never(context) : grpc::Status::OK;
+  };
+  Session session(client_of(quick_client({daemon.endpoint()})), mine);
+  ASSERT_TRUE(go_on_until(session, [&] { return daemon.count(daemon.joins) >= 2; }));
+  EXPECT_EQ(daemon.all(daemon.joins)[1].plan().steps_size(), first->steps_size());
+}
+
 TEST_F(SessionTest, AVisitThatKnowsItsStepsMakesItReadAtOnce) {
   Session session(client_of(quick_client({daemon.endpoint()})), options());  // every 30 s otherwise
   await<Changed>(session);
