@@ -1,8 +1,8 @@
 #include "migration/schema/indirect_writes.h"
 
 #include <algorithm>
-#include <iterator>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "migration/sql/generated/split_output.h"
@@ -67,6 +67,7 @@ class IndirectWriteSearch {
       for (const WriteTarget& write : write_targets(Dialect::kPostgres, trigger->code)) {
         writes_.push_back({.trigger = trigger->name, .target = write, .is_direct = true});
         if (updates_own_row(*trigger, write)) {
+          writes_.back().target.table = change_.table;  // it may name the partitioned table
           add_own_triggers(write);
           add_key_actions(*trigger, write);
         } else if (!write.table.name.empty()) {
@@ -85,10 +86,16 @@ class IndirectWriteSearch {
   std::vector<IndirectWrite> writes() && { return std::move(writes_); }
 
  private:
+  // Whether it is the statement's table, or the table that this is a partition of.
+  [[nodiscard]] bool has_own_rows(const ObjectName& table) const {
+    const KnownTable* const own = schema_.find_table(change_.table);
+    return same_object(table, change_.table) || (own != nullptr && same_object(table, own->parent));
+  }
+
   // As in UPDATE posts SET search = ... WHERE id = NEW.id, in an update trigger of posts.
   [[nodiscard]] bool updates_own_row(const KnownTrigger& trigger, const WriteTarget& write) const {
-    if (change_.deletes || write.inserts || write.deletes || !same_object(write.table, change_.table)) return false;
-    const KnownConstraint* const key = schema_.primary_key_of(change_.table);
+    if (change_.deletes || write.inserts || write.deletes || !has_own_rows(write.table)) return false;
+    const KnownConstraint* const key = schema_.primary_key_of(write.table);
     if (key == nullptr || key->columns.size() != 1) return false;
     const std::set<std::string> column = {key->columns.front()};
     return names_equated_by(trigger.code, write) == EquatedNames{.of_trigger_row = column, .others = column};
@@ -106,8 +113,12 @@ class IndirectWriteSearch {
 
   [[nodiscard]] std::vector<const KnownTrigger*> fired_by(const WriteTarget& write) const {
     std::vector<const KnownTrigger*> fired;
-    for (const ObjectName& table : tables_with_rows_of(schema_, write.table))
-      std::ranges::copy(triggers_.of(table), std::back_inserter(fired));
+    for (const ObjectName& table : tables_with_rows_of(schema_, write.table)) {
+      // A statement trigger fires only for the table that the statement names.
+      for (const KnownTrigger* trigger : triggers_.of(table)) {
+        if (trigger->definition.for_each_row || table == write.table) fired.push_back(trigger);
+      }
+    }
     std::erase_if(fired, [&](const KnownTrigger* trigger) {
       return !fires(trigger->definition, write) || !trigger->fires_for_application() || is_split_helper(trigger->name);
     });
@@ -140,6 +151,7 @@ class IndirectWriteSearch {
 
   // Adds the triggers and the key actions that a write of `writer` sets off.
   void follow(const KnownTrigger& writer, const WriteTarget& write) {
+    if (!followed_.emplace(write.table, write.inserts, write.updates, write.deletes, write.assigned).second) return;
     add_triggers_fired_by(write);
     add_key_actions(writer, write);
   }
@@ -178,6 +190,7 @@ class IndirectWriteSearch {
   bool hides_reads_;
   std::set<const KnownTrigger*> own_triggers_;
   std::set<std::pair<const KnownTrigger*, const KnownConstraint*>> seen_;
+  std::set<std::tuple<ObjectName, bool, bool, bool, std::vector<std::string>>> followed_;
   std::vector<IndirectWrite> writes_;
 };
 

@@ -1,7 +1,6 @@
 #include "migration/schema/key_actions.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace syzygy::migration {
@@ -18,6 +17,7 @@ class KeyActionWalk {
   }
 
   void follow_update(const ObjectName& parent, const std::set<std::string>& assigned) {
+    if (assigned.empty()) return;
     const auto is_assigned = [&](const std::string& column) { return assigned.contains(column); };
     for (const auto& [child, key] : keys_to(parent)) {
       if (has_update_action(key->definition.body) && std::ranges::any_of(key->definition.target_columns, is_assigned))
@@ -31,10 +31,7 @@ class KeyActionWalk {
   using Keys = std::vector<std::pair<const KnownTable*, const KnownConstraint*>>;
 
   [[nodiscard]] Keys keys_to(const ObjectName& parent) const {
-    Keys keys;
-    for (const ObjectName& table : tables_with_rows_of(schema_, parent))
-      std::ranges::copy(schema_.foreign_keys_to(table), std::back_inserter(keys));
-    return keys;
+    return schema_.foreign_keys_to_any(tables_with_rows_of(schema_, parent));
   }
 
   void add(const KeyAction& action) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 
 #include "migration/sql/postgres/conditions.h"
 
@@ -82,9 +83,18 @@ const KnownConstraint* Schema::primary_key_of(const ObjectName& name) const {
 
 std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreign_keys_to(
     const ObjectName& name) const {
+  return foreign_keys_to_any({name});
+}
+
+std::vector<std::pair<const KnownTable*, const KnownConstraint*>> Schema::foreign_keys_to_any(
+    const std::vector<ObjectName>& tables) const {
+  std::multimap<std::string_view, const ObjectName*> named;
+  for (const ObjectName& table : tables) named.emplace(table.name, &table);
   std::vector<std::pair<const KnownTable*, const KnownConstraint*>> found;
   const auto refers = [&](const auto& one) {
-    return one.second.kind == ConstraintKind::kForeignKey && same_object(one.second.other, name);
+    if (one.second.kind != ConstraintKind::kForeignKey) return false;
+    const auto [first, last] = named.equal_range(one.second.other.name);
+    return std::any_of(first, last, [&](const auto& table) { return same_object(one.second.other, *table.second); });
   };
   const auto has_one = [&](const KnownTable& table) { return std::ranges::any_of(table.constraints, refers); };
   for (const KnownTable* referring : tables_.where(has_one)) {

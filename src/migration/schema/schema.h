@@ -102,6 +102,8 @@ class Schema {
   // The foreign keys that refer to the table, with their own tables, sorted. Linear in the size of the schema.
   [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownConstraint*>> foreign_keys_to(
       const ObjectName& table) const;
+  [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownConstraint*>> foreign_keys_to_any(
+      const std::vector<ObjectName>& tables) const;
   // The columns of this type or of an array of it, with their tables. Linear in the size of the schema.
   [[nodiscard]] std::vector<std::pair<const KnownTable*, const KnownColumn*>> columns_of_type(
       const ObjectName& type) const;

@@ -293,6 +293,16 @@ class SecondRun(StepsTest):
                     self.ends(0, self.split(project, f"{statement};\n", "--stage", "both"), "runs in batches")
                     self.ends(0, project.run("check"))
 
+    def test_the_triggers_of_a_parent_leave_a_partition_in_batches(self):
+        own_row = trigger("AFTER UPDATE OF children", "nodes", "UPDATE nodes SET parent = NULL WHERE id = NEW.id")
+        once = trigger("AFTER UPDATE", "nodes", "DELETE FROM nodes WHERE parent < 0", prefix="prune").replace("EACH ROW", "EACH STATEMENT")
+        for triggers in (own_row, once):
+            with self.subTest(triggers):
+                project = self.started(base=NODES + PARTITIONED + triggers)
+                (project.root / SOURCE).write_text("-- syzygy:backfill\nUPDATE other_nodes SET children = 0 WHERE children IS NULL;\n")
+                self.ends(0, project.run("check"))
+                self.ends(0, self.deploy(project))
+
     def test_only_check_stops_batches_that_read_their_table_without_select(self):
         project = self.started(base=NODES + COUNT_OF.format("RETURN count(*) FROM nodes WHERE parent = $1"))
         recount = "UPDATE nodes SET children = count_of(id);\n"
