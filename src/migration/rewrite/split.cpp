@@ -221,6 +221,7 @@ class Splitter {
     SYZYGY_TRY(group_dependent_statements(draft_));
     assign_stages(draft_.pieces, draft_.schema);
     if (draft_.options.has_new_recipes) rename_indexes_after_drops(draft_.pieces);
+    group_index_renames(draft_);
     SYZYGY_TRY(hold_marked_stage(draft_));
     group_replaced_code(draft_);
     SYZYGY_TRY(drop_impossible_repeats());

@@ -355,6 +355,17 @@ bool adopts_indexes(const Piece& piece, const Schema& before) {
   });
 }
 
+// DROP COLUMN also drops an index that has the column only in its WHERE or INCLUDE, which footprints do not show.
+bool takes_dropped_index(const Piece& piece, const Piece& earlier, const Schema& before) {
+  return std::ranges::any_of(earlier.analysis.actions, [&](const Action& drop) {
+    const KnownIndex* index = drops(drop, ObjectKind::kIndex) && !drop.if_exists ? before.index(drop.object) : nullptr;
+    return index != nullptr && std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+             return action.is<op::DropColumn>() && same_object(action.object, index->table) &&
+                    (names_any(action, index->computed_from) || names_any(action, index->included));
+           });
+  });
+}
+
 // Whether `piece` cannot run before the earlier one.
 bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
   // A validation or a unique index must see the rows as the migration has left them so far.
@@ -362,7 +373,8 @@ bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) 
   const bool picks_index =
       (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
   return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
-         picks_index || must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
+         picks_index || must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier) ||
+         takes_dropped_index(piece, earlier, before);
 }
 
 // Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.

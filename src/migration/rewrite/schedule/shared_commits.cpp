@@ -277,6 +277,23 @@ Result<void> group_dependent_statements(SplitDraft& draft) {
   return {};
 }
 
+void group_index_renames(SplitDraft& draft) {
+  if (!has_shared_commits(draft)) return;
+  const auto renames_index = [](const Piece& piece) {
+    return piece.subject().is<op::RenameObject>() && piece.subject().object.kind == ObjectKind::kIndex;
+  };
+  for (auto aside = draft.pieces.begin(); aside != draft.pieces.end(); ++aside) {
+    if (!renames_index(*aside)) continue;
+    // Any other statement that needs the rename, such as a concurrent drop, may have to commit in between.
+    const auto next = std::find_if(aside + 1, draft.pieces.end(), [&](const Piece& later) {
+      return !why_in_order(aside->footprint, later.footprint).empty();
+    });
+    if (next != draft.pieces.end() && renames_index(*next) && next->stage == aside->stage &&
+        same_object(name_after(next->subject()), aside->subject().object))
+      commit_together(draft.pieces, {&*aside, &*next});
+  }
+}
+
 void group_replaced_code(SplitDraft& draft) {
   const std::optional<Stage> marker = marked_stage(draft);
   if (!marker || !has_shared_commits(draft)) return;
