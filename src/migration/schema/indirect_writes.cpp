@@ -86,7 +86,7 @@ class IndirectWriteSearch {
   std::vector<IndirectWrite> writes() && { return std::move(writes_); }
 
  private:
-  // Whether it is the statement's table, or the table that this is a partition of.
+  // Whether it is the statement's table, or the parent of that partition.
   [[nodiscard]] bool has_own_rows(const ObjectName& table) const {
     const KnownTable* const own = schema_.find_table(change_.table);
     return same_object(table, change_.table) || (own != nullptr && same_object(table, own->parent));

@@ -356,6 +356,7 @@ bool adopts_indexes(const Piece& piece, const Schema& before) {
 }
 
 // DROP COLUMN also drops an index that has the column only in its WHERE or INCLUDE, which footprints do not show.
+// With IF EXISTS either order works, and existing steps must keep theirs.
 bool takes_dropped_index(const Piece& piece, const Piece& earlier, const Schema& before) {
   return std::ranges::any_of(earlier.analysis.actions, [&](const Action& drop) {
     const KnownIndex* index = drops(drop, ObjectKind::kIndex) && !drop.if_exists ? before.index(drop.object) : nullptr;
