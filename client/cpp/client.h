@@ -122,5 +122,7 @@ class Client {
 
 // True if a later retry can succeed: no daemon answered, or one returned UNAVAILABLE.
 bool may_heal(const Error& error);
+// True if a daemon has answered that its store is unreachable, full or read-only.
+bool is_store_trouble(const Error& error);
 
 }  // namespace syzygy

@@ -209,7 +209,16 @@ std::optional<Error> Link::hopeless(const DaemonLine& line, const Failed& why, B
   return error;
 }
 
+std::optional<Error> Link::store_trouble() const {
+  const std::lock_guard lock(mutex_);
+  for (const Trouble& trouble : troubles_) {
+    if (trouble.daemon && is_store_trouble(*trouble.daemon)) return trouble.daemon;
+  }
+  return std::nullopt;
+}
+
 Error Link::unreachable(Duration tried) const {
+  if (auto trouble = store_trouble()) return *std::move(trouble);
   const std::lock_guard lock(mutex_);
   if (troubles_.size() == 1 && troubles_[0].daemon) return *troubles_[0].daemon;
   Error error{ErrorCode::kUnavailable, "DAEMON_UNREACHABLE", {}, {}, std::nullopt};

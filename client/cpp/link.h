@@ -72,7 +72,9 @@ class Link {
   // Returns an error if every endpoint has one that waiting cannot fix. Where gRPC's error is vague, it probes the
   // endpoint (probe.h) for at most 1.5 s, and only before the first answer.
   std::optional<Error> hopeless(const DaemonLine& line, const Failed& why, BootTime until, const StopSource* stop);
-  // Names every endpoint and its last error.
+  // The last error of an endpoint whose daemon has answered that its store is in trouble.
+  [[nodiscard]] std::optional<Error> store_trouble() const;
+  // That error, or else one that names every endpoint and its last error.
   Error unreachable(Duration tried) const;
 
   [[nodiscard]] bool ever_answered() const { return ever_answered_.load(std::memory_order_acquire); }

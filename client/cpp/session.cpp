@@ -131,17 +131,21 @@ std::optional<Happening> Session::Impl::turn() {
   }
 }
 
+// False if the caller already knows. A daemon with a stalled store is silent at first and reports the cause later,
+// which is a new happening.
+bool Session::Impl::note_lost_contact(const Error& why) {
+  const bool store = is_store_trouble(why);
+  if (contact_told_lost_ && (!store || store_told_lost_)) return false;
+  store_told_lost_ = store;
+  contact_told_lost_ = true;
+  return true;
+}
+
 // Returns what the background threads have observed.
 std::optional<Happening> Session::Impl::tell_news() {
   const std::lock_guard lock(mutex_);
   const Error* lost = renew_lost_ ? &*renew_lost_ : watch_lost_ ? &*watch_lost_ : nullptr;
-  // A daemon with a stalled store is silent at first and reports the cause later, which is a new happening.
-  const bool store = lost != nullptr && lost->reason == reasons::kStoreUnavailable;
-  if (lost != nullptr && (!contact_told_lost_ || (store && !store_told_lost_))) {
-    store_told_lost_ = store;
-    contact_told_lost_ = true;
-    return ContactLost{*lost, true};
-  }
+  if (lost != nullptr && note_lost_contact(*lost)) return ContactLost{*lost, true};
   if (lost == nullptr && contact_told_lost_ && join_flight_ == nullptr && phase_ != Phase::kJoin) {
     contact_told_lost_ = false;
     return ContactRegained{};
@@ -218,7 +222,7 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
 BootTime Session::Impl::join_until() const {
   // With nothing pending, the result is immediate even if no daemon records the visit.
   if (may_go_unheard()) return std::min(join_deadline(), plus(join_began_, options_.leave_bound));
-  if (ever_joined_) return join_deadline();
+  if (ever_joined_ || link().store_trouble()) return join_deadline();
   return std::min(deadline_, plus(join_began_, client_->options().connect_timeout));
 }
 
@@ -248,6 +252,11 @@ std::optional<Happening> Session::Impl::go_on_joining() {
       link().refresh_token()) {
     return go_on_joining();
   }
+  if (is_store_trouble(why.error) && !may_go_unheard()) {
+    join_began_ = BootClock::now();  // in case the daemon stops answering
+    // Other calls give up on a full or read-only store.
+    if (!std::exchange(why.passing, true)) link().lost(flight->line(), why, Duration{0});
+  }
   if (why.passing && !ever_joined_) {
     if (auto hopeless = link().hopeless(flight->line(), why, join_until(), stop_)) {
       why.error = *std::move(hopeless);
@@ -275,12 +284,11 @@ std::optional<Happening> Session::Impl::join_failed(Failed why) {
     pause = join_backoff_.pause(chance(), why.error.retry_after);
   }
   join_at_ = plus(BootClock::now(), pause);
-  if (pause > Duration{0} && !contact_told_lost_ && !may_go_unheard()) {  // no endpoint answered
-    contact_told_lost_ = true;
-    return ContactLost{std::move(why.error), false};
-  }
   if (pause == Duration{0}) return go_on_joining();
-  return std::nullopt;
+  // Every endpoint has failed.
+  Error cause = link().store_trouble().value_or(std::move(why.error));
+  if (may_go_unheard() || !note_lost_contact(cause)) return std::nullopt;
+  return ContactLost{std::move(cause), false};
 }
 
 std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response, BootTime sent_at) {

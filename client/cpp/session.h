@@ -161,7 +161,8 @@ struct Finished {
 struct Refused {
   Error error;
 };
-// *Last.* No daemon answered within the connect timeout.
+// *Last.* No daemon answered within the connect timeout. While one answers that its store is in trouble, the session
+// waits until its own timeout instead.
 struct Unreachable {
   Error error;
 };

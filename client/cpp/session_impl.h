@@ -65,6 +65,7 @@ class Session::Impl {
 
   // -- the caller's thread
   std::optional<Happening> turn();
+  bool note_lost_contact(const Error& why);
   std::optional<Happening> tell_news();
   std::optional<Happening> read_and_prepare();
   BootTime join_until() const;
@@ -124,7 +125,7 @@ class Session::Impl {
   template <class Response>
   void await_flight(Flight<Response>& flight);
 
-  Link& link() { return client_->impl_->link; }
+  Link& link() const { return client_->impl_->link; }
 
   const std::shared_ptr<Client> client_;
   SessionOptions options_;

@@ -125,7 +125,7 @@ TEST(SuggestedCommand, ApplyingADeferredStepUsesTheWaitingRoundsQuorum) {
   round.mutable_plan()->add_steps()->set_id("0003");
   EXPECT_EQ(
       complete_daemon_text(config_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
-      "run syzygy migrate --post-deploy --to 0003 --target orders --party eu --quorum 3 --release v43; then");
+      "run syzygy migrate --post-deploy --to 0003 --target orders --region eu --quorum 3 --release v43; then");
   EXPECT_EQ(config_to_apply(mine, view, "0002").quorum.value_or(0), 1U);
 }
 

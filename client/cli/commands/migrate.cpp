@@ -24,7 +24,7 @@ Attempt<void> require_settings(const Context& context, const MigrateArgs& args) 
         "--target is required: pass --target orders-prod, set SYZYGY_TARGET, or write target = \"orders-prod\" "
         "in syzygy.toml. For a development database, pass --local instead");
   }
-  if (!s.regions.empty()) SYZYGY_TRY(require_project(context));
+  if (!s.regions.empty() || s.quorum || !s.expect.empty()) SYZYGY_TRY(require_project(context));
   for (const auto& [value, flag, example] : {std::tuple(s.target, "--target", "orders-prod"),
                                              std::tuple(s.database, "--database", "postgresql://orders@db/orders"),
                                              std::tuple(s.dir, "--dir", "migrations")}) {

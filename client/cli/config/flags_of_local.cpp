@@ -15,17 +15,20 @@ bool reads_database_url(const Settings& s) {
 }
 
 // A project that lists its regions has chosen DATABASE_URL for its deployments too, unless it passes --database "".
-// The checks of a pull request never connect unasked.
+// With a quorum, only `migrate` reads it, because it cannot work without a database. The checks of a pull request never
+// connect unasked.
 bool deploys_with_database_url(const Flags& flags, const Settings& s) {
   static const std::set<std::string> kCommands{"migrate", "run", "wait", "can-deploy", "doctor", "workload"};
-  return !s.regions.empty() && kCommands.contains(s.command) && flags.origin("--database") == Origin::kDefault;
+  const bool deploys =
+      s.regions.empty() ? s.command == "migrate" && (s.quorum || !s.expect.empty()) : kCommands.contains(s.command);
+  return deploys && flags.origin("--database") == Origin::kDefault;
 }
 
 // A pipeline must never become a local run because a file or a variable says so.
 std::string conflict_with_local(const Settings& s, const MigrateArgs& args) {
   if (args.local_given) {
     if (!args.coordination_given && !args.break_glass) return {};
-    return "--local runs without a daemon, so it cannot be combined with --target, --party, --quorum, --expect, "
+    return "--local runs without a daemon, so it cannot be combined with --target, --region, --quorum, --expect, "
            "--vote, --unused-for or --break-glass; remove either";
   }
   if (!args.coordination_given && !args.break_glass && s.party.empty() && !s.quorum && s.expect.empty()) return {};

@@ -90,7 +90,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
   syzygy migrate --target orders --region eu-west --quorum 1 --database postgresql://orders@db/orders --dir migrations --pre-deploy
   syzygy migrate ... --quorum 3 --post-deploy --vote --release v42      # after this region's rollout
 
-With --regions, --database defaults to DATABASE_URL. --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
+With --quorum, --expect or --regions, --database defaults to DATABASE_URL.
+With --regions, --pre-deploy applies at once, and fails if can-deploy would. --post-deploy votes,
 and exits 0 while its migrations are pending unless --timeout is set. Once instances report, it implies --unattended, and votes only
 with --deployed or, until the region first passes that flag, for a release that it is running. Without a vote, it still applies the
 migrations that are ready.

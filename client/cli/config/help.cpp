@@ -46,6 +46,9 @@ To ship a release:
   syzygy run -- ./server          # each instance
   syzygy migrate --post-deploy    # with --deployed after a region has deployed, and without it on a schedule
 
+If all regions deploy together:
+  syzygy migrate --quorum 3       # waits until three regions agree; one applies, and all get the result
+
 To undo:
   syzygy presence gate --pause --reason REASON   # hold every pending drop
   syzygy abort --reason REASON                   # stop the migration that is running
@@ -64,13 +67,14 @@ Usage: syzygy migrate [OPTIONS]
 Options:
   --pre-deploy          Apply the migrations that are safe while the old release runs
   --post-deploy         Apply the others, once every region has deployed and the old release has stopped
+  --quorum N            Wait until N regions ask for the same migrations; one applies them, and all get the result
   --deployed            With --post-deploy, in the pipeline: the region has deployed this release, even if no instance runs
   --local               Migrate a development database, without a daemon
   --rehearse            Migrate a marked copy of production, and report each step's time, locks and rows
   --dry-run             Print the plan without applying it
-  --region TEXT         This region's name, one of the regions in syzygy.toml [SYZYGY_REGION]
+  --region TEXT         This region's name, e.g. eu [SYZYGY_REGION]
   --release TEXT        Name of the release being deployed, e.g. v42 [SYZYGY_RELEASE]
-  --database TEXT       postgresql://user@host/db or sqlite:app.db [DATABASE_URL, with regions or --local]
+  --database TEXT       postgresql://user@host/db or sqlite:app.db [DATABASE_URL, with --quorum, regions or --local]
   --dir TEXT            The migrations directory
   --hold DURATION       Time to allow for a rollback after the old release has stopped [0]
   --timeout DURATION    How long to wait. With regions, --post-deploy waits only if this is set [30m]

@@ -30,7 +30,7 @@ Attempt<void> require_instance(const Context& context) {
   if (s.party.empty()) return exit_with(kExitUsage, missing_party_text(s));
   SYZYGY_TRY(require(s.release, "--release", "v42"));
   for (const auto& [what, name] :
-       {std::pair(std::string("target"), s.target), {party_term(s), s.party}, {"release", s.release}}) {
+       {std::pair(std::string("target"), s.target), {"region", s.party}, {"release", s.release}}) {
     if (const auto good = check_name(what, name); !good) return exit_with(good.error());
   }
   if (const auto endpoints = parse_endpoints(s.daemon); !endpoints) return exit_with(endpoints.error());

@@ -60,6 +60,33 @@ class BarrierTest(unittest.TestCase):
         return caught.exception
 
 
+class StoreTroubleTest(BarrierTest):
+    DOWN = problem(503, "the store cannot be reached", "STORE_UNAVAILABLE")
+    FULL = problem(429, "Redis is full", "STORE_FULL")
+
+    def test_it_outlasts_the_connect_timeout(self) -> None:
+        for trouble in (self.DOWN, self.FULL):
+            with self.subTest(trouble.status), self.assertLogs("syzygy_client") as logs:
+                began = self.time.now
+                server = self.serve(*[trouble] * 12, barrier("OPEN"))
+                self.assertEqual(self.client(server.url, connect_timeout=2).enter("ns", 3, "eu", "one").state, OPEN)
+                self.assertGreater(self.time.now - began, 2)
+            self.assertIn("store is unavailable", logs.output[0])
+
+    def test_the_timeout_ends_it_with_the_store_s_own_code(self) -> None:
+        for trouble, code in ((self.DOWN, 69), (self.FULL, 75)):
+            with self.subTest(code), self.assertLogs("syzygy_client"):
+                began = self.time.now
+                error = self.fails(self.client(self.serve(*[trouble] * 30).url, connect_timeout=2, timeout=10), SyzygyError)
+                self.assertEqual((error.returncode, round(self.time.now - began)), (code, 10))
+                self.assertNotIn("Check that syzygyd is running", str(error))
+
+    def test_a_daemon_that_then_stops_answering_gets_the_connect_timeout(self) -> None:
+        with self.assertLogs("syzygy_client"):
+            self.fails(self.client(self.serve(self.DOWN, *[DROP] * 30).url, connect_timeout=2), Unavailable)
+        self.assertAlmostEqual(sum(self.time.slept), 2)
+
+
 class RequestTest(BarrierTest):
     def test_enter_sends_who_comes_and_reads_what_is(self) -> None:
         server = self.serve(barrier("OPEN", generation=7, present=3, completedByYou=True))

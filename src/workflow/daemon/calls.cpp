@@ -15,8 +15,8 @@ Result<v1::GetTargetResponse> get_target(Client& client, const std::string& name
 
 std::string error_text(const Config& config, const Error& error) {
   if (error.reason == "TARGET_UNKNOWN") {
-    return "target " + escape_controls(config.target) + " not found: no " + party_term(config) +
-           " has joined it and it has no settings. List the known targets with: " +
+    return "target " + escape_controls(config.target) +
+           " not found: no region has joined it and it has no settings. List the known targets with: " +
            migration::suggest(migration::suggested::kTargetList, command_flags(config));
   }
   if (error.code == ErrorCode::kPermissionDenied) return error.message;  // "party" is the name of a role here
@@ -29,6 +29,21 @@ std::string error_text(const Config& config, const Error& error) {
 std::unexpected<Failure> daemon_failure(const Config& config, Error error) {
   error.message = error_text(config, error);
   return exit_with(error);
+}
+
+std::string store_trouble_text(const Error& error) {
+  const std::string start = "the daemon is up, but ";
+  if (error.code == ErrorCode::kResourceExhausted) {
+    return start + "the store does not accept writes (" + escape_controls(error.message) + ")";
+  }
+  // The full message explains how to retry, which this client does itself. Older daemons send no summary.
+  const auto summary = error.metadata.find("summary");
+  if (summary != error.metadata.end()) return start + escape_controls(summary->second);
+  return start + error.message.substr(0, error.message.rfind(", so it is not known"));
+}
+
+void warn_of_store_trouble(Reporter& reporter, const Error& error) {
+  reporter.warn(store_trouble_text(error) + "; this command resumes when the store recovers");
 }
 
 int exit_code(const happening::Finished& finished) {

@@ -28,6 +28,10 @@ Attempt<T> from_daemon(const Context& context, Result<T> result) {
   return to_attempt(std::move(result), [&](const Error& error) { return daemon_failure(context.config, error); });
 }
 
+// "the daemon is up, but the store cannot be reached (...)". REQUIRES: is_store_trouble(error).
+std::string store_trouble_text(const Error& error);
+void warn_of_store_trouble(Reporter& reporter, const Error& error);
+
 int exit_code(const happening::Finished& finished);
 int exit_code(WaitsFor waited_for);
 // For `can-deploy`: safe, kExitPlan if not safe, or kExitGate if that is unknown.

@@ -235,7 +235,7 @@ struct RoundLoop {
     for (const auto& d : diverged.with) {
       const auto others = joined({d.other_parties().begin(), d.other_parties().end()});
       append_item(text, "; ",
-                  (others.empty() ? in_user_terms("a party that has since left had a different plan")
+                  (others.empty() ? std::string("a region that has since left had a different plan")
                                   : others + (d.other_parties_size() == 1 ? " has" : " have") + " a different plan") +
                       ": " + d.first_difference());
     }
@@ -245,14 +245,7 @@ struct RoundLoop {
     ended = Ended{kExitDisagree, Outcome::kDiverged, text};
   }
   void on(const happening::ContactLost& lost) const {
-    if (lost.why.reason == reasons::kStoreUnavailable) {
-      // The full message explains how to retry, which this client does itself. Older daemons send no summary.
-      const auto summary = lost.why.metadata.find("summary");
-      const std::string problem = summary != lost.why.metadata.end()
-                                      ? escape_controls(summary->second)
-                                      : lost.why.message.substr(0, lost.why.message.rfind(", so it is not known"));
-      return reporter.warn("the daemon is up, but " + problem + "; this command resumes when the store recovers");
-    }
+    if (is_store_trouble(lost.why)) return warn_of_store_trouble(reporter, lost.why);
     reporter.warn(lost.member ? "lost the connection to the daemon (" + lost.why.message +
                                     "); retrying. This process stays in the round until its lease expires"
                               : "could not join the round yet (" + lost.why.message + "); retrying");
@@ -281,9 +274,8 @@ struct RoundLoop {
     const Claimed claimed = runner.claim(elected);
     SYZYGY_KILL_POINT("applier.after_claim");
     if (claimed.claim == v1::ConfirmRequest::CLAIM_DECLINED && stop.signal() == 0) {
-      reporter.warn(
-          "this process cannot apply the plan and declined the election: " + claimed.reason +
-          in_user_terms(" (another party may be elected; if none can apply, fix this and rerun the command)"));
+      reporter.warn("this process cannot apply the plan and declined the election: " + claimed.reason +
+                    " (another region may be elected; if none can apply, fix this and rerun the command)");
     }
     const auto answer = session.confirm(claimed, session.lease_until() + kReportBound);
     if (!answer && answer.error().reason == reasons::kStopped) {
@@ -396,6 +388,10 @@ struct RoundLoop {
                   : out.exit_code == kExitIndeterminate ? Outcome::kIndeterminate
                   : out.exit_code == kExitDaemon        ? Outcome::kUnreachable
                                                         : Outcome::kTimeout;
+    if (kept_out && is_store_trouble(*reached.contact)) {
+      out.reason = reached.contact->reason;
+      if (out.exit_code == kExitLimit) out.outcome = Outcome::kRefused;
+    }
     out.message = "timed out after " + duration_text(config.timeout);
     if (reached.view != nullptr) {
       const v1::Round* round = find_round(*reached.view, reached.round);
@@ -409,8 +405,7 @@ struct RoundLoop {
       }
     }
     if (reached.waits_for == WaitsFor::kDaemon && !reached.contact) {
-      out.message +=
-          in_user_terms(" (--timeout) before this process could join; the state of the other parties is unknown");
+      out.message += " (--timeout) before this process could join; the state of the other regions is unknown";
     }
     if (reached.waits_for == WaitsFor::kOperator) {
       out.message += ": an INDETERMINATE round blocks this target. Inspect the database (see " +
@@ -420,7 +415,9 @@ struct RoundLoop {
     if (config.vote && (out.exit_code == kExitGate || out.exit_code == kExitNoQuorum)) {
       out.message += "\nThe vote is kept. The next run for this target applies the plan once nothing blocks it.";
     }
-    if (reached.contact) {
+    if (reached.contact && is_store_trouble(*reached.contact)) {
+      out.message += "; " + store_trouble_text(*reached.contact) + ". Rerun this command when the store has recovered";
+    } else if (reached.contact) {
       const bool away = reached.contact->code == ErrorCode::kUnavailable;
       out.message += (away ? "; the daemon is unreachable: " : "; the daemon refused the join: ") +
                      complete_daemon_text(config, reached.contact->message);
@@ -439,7 +436,7 @@ struct RoundLoop {
         !stopped.told
             ? "stopped; could not notify the daemon, so this process counts as present until its lease expires"
         : config.vote ? "left the round; the vote is kept for the next syzygy migrate of this target"
-                      : in_user_terms("left the round; the other parties continue without this process");
+                      : "left the round; the other regions continue without this process";
     ended = out;
   }
 };

@@ -5,6 +5,7 @@
 
 #include "base/name.h"
 #include "db/pacing.h"
+#include "workflow/daemon/store_wait.h"
 #include "workflow/release/compatibility.h"
 #include "workflow/release/manifest.h"
 #include "workflow/release/release_reader.h"
@@ -103,7 +104,7 @@ Result<void> narrow_vote(const Context& context, Client& client, const Migration
   // It names no release, or a second attempt would pass for the region's latest pipeline.
   v1::JoinRequest request = pre_deploy_visit(context.config);
   *request.mutable_manifest() = std::move(*manifest);
-  const auto answer = client.join(request, context.call_bound());
+  const auto answer = waiting_for_store(context, [&](const Bound& bound) { return client.join(request, bound); });
   return answer ? Result<void>{} : std::unexpected(answer.error());
 }
 
@@ -185,7 +186,8 @@ void record_pipeline(const Context& context, Client& client, const Ended& ended)
 
 std::expected<v1::Target, Ended> read_target(const Context& context, Client& client) {
   const Config& config = context.config;
-  const auto seen = get_target(client, config.target, context.call_bound());
+  const auto seen =
+      waiting_for_store(context, [&](const Bound& bound) { return get_target(client, config.target, bound); });
   if (seen) return seen->target();
   if (seen.error().reason == "TARGET_UNKNOWN") return v1::Target{};
   return std::unexpected(ended_by_daemon(context, seen.error()));

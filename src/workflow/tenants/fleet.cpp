@@ -9,6 +9,7 @@
 #include "base/join.h"
 #include "base/reasons.h"
 #include "migration/source/step_identity.h"
+#include "workflow/daemon/store_wait.h"
 #include "workflow/run/rollback_advice.h"
 #include "workflow/tenants/guards.h"
 #include "workflow/tenants/lock_waits.h"
@@ -313,7 +314,8 @@ Attempt<void> Fleet::check_pause() {
   const std::string unasked = "the lead has a post-deploy step, and only the daemon knows whether those are paused";
   if (args_.break_glass) return exit_with(kExitGate, unasked + ". If they are not, pass --ignore-gate.");
   const auto client = SYZYGY_TRY(connect_());
-  const auto seen = get_target(*client, target_name(), context_.call_bound());
+  const auto seen =
+      waiting_for_store(context_, [&](const Bound& bound) { return get_target(*client, target_name(), bound); });
   if (!seen && seen.error().reason == "TARGET_UNKNOWN") return {};
   if (!seen) return exit_with(exit_code(seen.error()), unasked + ": " + error_text(config, seen.error()));
   // The pause after a revert concerns steps that the lead no longer has.

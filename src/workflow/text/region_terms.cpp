@@ -17,12 +17,9 @@ bool is_users_name(const Config& config, std::string_view word) {
 
 }  // namespace
 
-std::string party_term(const Config& config) { return config.regions.empty() ? "party" : "region"; }
-
 std::string in_region_terms(const Config& config, const std::string& text) {
   static const std::map<std::string_view, std::string_view> kTerms{
       {"party", "region"}, {"party's", "region's"}, {"parties", "regions"}, {"PARTY", "REGION"}, {"roster", "regions"}};
-  if (config.regions.empty()) return text;
   std::string reworded;
   for (std::string_view rest = text; !rest.empty();) {
     // A word, or one separator.
@@ -42,7 +39,7 @@ bool is_listed(const Config& config) {
 
 std::string missing_party_text(const Config& config) {
   if (config.regions.empty()) {
-    return R"(--party is required: pass --party eu-west, set SYZYGY_PARTY, or write party = "eu-west" in syzygy.toml)";
+    return "--region is required: pass --region eu-west, or set SYZYGY_REGION";
   }
   return "--region is required: set SYZYGY_REGION or pass --region, with one of " + joined(config.regions);
 }

@@ -1,5 +1,4 @@
-// region_terms.h - the wording for a project that lists its `regions`, whose users need not know the protocol's terms.
-// Pure.
+// region_terms.h - the wording for users, who know regions and need not know the protocol's terms. Pure.
 #pragma once
 
 #include <string>
@@ -8,17 +7,14 @@
 
 namespace syzygy::workflow {
 
-// "region", or "party" without `regions`.
-std::string party_term(const Config& config);
-
-// Replaces "party" and "roster" in a sentence about coordination. Without `regions`, returns it unchanged. Never pass
-// text that quotes SQL or a database's error.
+// Replaces "party" and "roster" in a sentence about coordination. Never pass text that quotes SQL or a database's
+// error.
 std::string in_region_terms(const Config& config, const std::string& text);
 
-// Whether --party is one of `regions` or --expect. True without `regions`.
+// Whether --region is one of `regions` or --expect. True without `regions`.
 bool is_listed(const Config& config);
 
-// The errors for a --party that is not set, or not listed.
+// The errors for a --region that is not set, or not listed.
 std::string missing_party_text(const Config& config);
 std::string unlisted_text(const Config& config);
 

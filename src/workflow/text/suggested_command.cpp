@@ -44,7 +44,7 @@ std::string directory_flags(const Config& config) {
 std::string round_flags(const Config& config) {
   if (config.rehearse) return " --rehearse";
   if (config.local) return " --local";
-  std::string text = flag_text(config.regions.empty() ? "--party" : "--region", config.party, "");
+  std::string text = flag_text("--region", config.party, "");
   const std::string regions = join_text(config.regions, ",");
   text += flag_text("--regions", regions, "");
   if (config.quorum) text += " --quorum " + std::to_string(*config.quorum);

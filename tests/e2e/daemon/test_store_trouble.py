@@ -12,9 +12,9 @@ from typing import Any, List, Optional, Tuple
 
 from ..support.daemon import Daemon
 from ..support.postgres import SUPERUSER, Postgres
-from ..support.processes import BOUND, wait_until
+from ..support.processes import BOUND, Process, wait_until
 from ..support.redis import Redis
-from ..support.site import LEASE, PARTIES, Ended, Site, syzygy
+from ..support.site import LEASE, PARTIES, Ended, Site, nobody, syzygy
 
 USERS = "CREATE TABLE users (id int);"
 
@@ -55,7 +55,21 @@ class Trouble:
         raise NotImplementedError
 
     def join(self) -> Ended:
-        return syzygy(*self.site.migrate(PARTIES[1], "--connect-timeout", "3s"))
+        return syzygy(*self.site.migrate(PARTIES[1], "--timeout", "3s"))
+
+    def start_to_wait(self, party: str, daemons: str = "") -> Process:
+        """Returns once the run has said that it waits for the store."""
+        command = self.site.migrate(party, "--connect-timeout", "2s")
+        run = self.site.start(*(daemons if daemons and word == self.daemon.grpc else word for word in command), name=party)
+        wait_until("the run waits for the store", lambda: "this command resumes when the store recovers" in run.output(), BOUND)
+        return run
+
+    def outlast_connect_timeout(self, run: Process) -> None:
+        assert isinstance(self, unittest.TestCase)
+        timed_out = self.join()  # its --timeout is longer than the run's --connect-timeout
+        self.assertIn(timed_out.code, (69, 75), timed_out.err)
+        self.assertRegex(timed_out.err, "timed out after 3.*the daemon is up, but the store")
+        self.assertTrue(run.running(), run.output())
 
     def doctor(self) -> Ended:
         return syzygy(
@@ -82,7 +96,7 @@ class Trouble:
     def all_goes_on(self) -> None:
         assert isinstance(self, unittest.TestCase)
         wait_until("the daemon is ready again", lambda: get(self.daemon, "/readyz")[0] == 200, BOUND)
-        for party in PARTIES[1:]:
+        for party in PARTIES[len(self.site.runs) :]:
             self.site.start(*self.site.migrate(party), name=party)
         self.assertEqual([run.wait(BOUND) for run in self.site.runs.values()], [0, 0, 0], self.site.said())
         self.assertEqual(self.site.said().count("elected: this process applies"), 1, self.site.said())
@@ -128,9 +142,9 @@ class Trouble:
     def test_it_takes_no_writes(self) -> None:
         assert isinstance(self, unittest.TestCase)
         self.refuse_writes(True)
-        joined = self.join()
-        self.assertIn(joined.code, (69, 75), joined.err)
-        self.assertRegex(joined.err, self.refusing)
+        waiting = self.start_to_wait(PARTIES[1])
+        self.outlast_connect_timeout(waiting)
+        self.assertRegex(waiting.output(), self.refusing)
         wait_until("the daemon is not ready", lambda: get(self.daemon, "/readyz")[0] == 503, BOUND)
         self.assertRegex(get(self.daemon, "/readyz")[1], self.refusing)
         status = ("status", "--target", self.site.target, "--daemon", self.daemon.grpc)
@@ -157,11 +171,38 @@ class RedisInTrouble(Trouble, unittest.TestCase):
 
     def test_it_is_full(self) -> None:
         self.assertIn("+OK", self.store.ask("CONFIG", "SET", "maxmemory", "1"))
-        joined = self.join()
-        self.assertIn(joined.code, (69, 75), joined.err)
-        self.assertRegex(joined.err, "maxmemory|memory")
+        waiting = self.start_to_wait(PARTIES[1], f"{nobody()},{self.daemon.grpc}")
+        self.outlast_connect_timeout(waiting)
+        self.assertRegex(waiting.output(), "maxmemory|memory")
         self.assertIn("+OK", self.store.ask("CONFIG", "SET", "maxmemory", "0"))
         self.all_goes_on()
+
+    def test_with_nothing_pending_a_run_does_not_wait_for_it(self) -> None:
+        self.all_goes_on()
+        self.assertIn("+OK", self.store.ask("CONFIG", "SET", "maxmemory", "1"))
+        run = syzygy(*self.site.migrate(PARTIES[0]))
+        self.assertEqual(run.code, 0, run.err)
+
+    def test_a_run_stops_waiting_once_the_daemon_is_gone_too(self) -> None:
+        self.refuse_writes(True)
+        waiting = self.start_to_wait(PARTIES[1])
+        self.daemon.kill()
+        self.assertEqual(waiting.wait(BOUND), 69, waiting.output())
+        self.assertIn("No daemon answered", waiting.output())
+
+    def test_a_vote_for_a_target_that_the_daemon_has_not_loaded_waits(self) -> None:
+        site = Site(self.daemon)
+        self.addCleanup(site.close)
+        site.write(m0001_users=USERS)
+        (stopped,) = self.stop_still()
+        try:
+            self.until_not_ready(self.unanswered)
+            flags = ("--regions", "eu", "--release", "v1", "--post-deploy", "--deployed", "--connect-timeout", "2s")
+            run = site.start(*site.migrate("eu", *flags, quorum=None), name="eu")
+            wait_until("the run waits for the store", lambda: "this command resumes when the store recovers" in run.output(), BOUND)
+        finally:
+            os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(run.wait(BOUND), 0, run.output())
 
     def test_it_is_emptied(self) -> None:
         """What is gone comes back with the pipelines: they gather anew, and the fence knows what was applied."""

@@ -61,6 +61,9 @@ class Round(Migrate):
         self.session: Optional[Session] = None
         self.interrupts = Interrupts(self.cancel)
 
+    def _view(self) -> Message:
+        return regions.view_of(self.rounds.link, self.target_name, self.options["quorum_timeout"])
+
     def may_vote(self) -> bool:
         """Whether the region runs this release or has deployed it. If not, applies the migrations that are ready without its vote."""
         link, deployed = self.rounds.link, bool(self.options.get("deployed"))
@@ -68,7 +71,7 @@ class Round(Migrate):
         with self.reporting_database_errors():
             self.database.prepare()
             self.refuse_interrupted()
-        view = regions.view_of(link, self.target_name)
+        view = self._view()
         rollout = regions.checked_rollout(link, view, self.release, deployed)
         if rollout.obstacle:
             was_pending = bool(self.planned)
@@ -108,8 +111,8 @@ class Round(Migrate):
     def _act_without_vote(self, view: Message, deployed: bool) -> None:
         link = self.rounds.link
         if deployed and may_be_unseen_rollback(view, self.party, self.release) and (manifest := self.manifest()):
-            regions.end_vote_for_others(link, self.target_name, manifest)
-            view = regions.view_of(link, self.target_name)
+            regions.end_vote_for_others(link, self.target_name, manifest, self.options["quorum_timeout"])
+            view = self._view()
         self._apply_ready(view)
 
     def _apply_ready(self, view: Message) -> bool:
@@ -183,7 +186,7 @@ class Round(Migrate):
             self.refuse_interrupted()
             self.guesses = self._ungated_guesses(plan)
         if self.guesses:
-            self._refuse_guesses(regions.view_of(self.rounds.link, self.target_name))
+            self._refuse_guesses(self._view())
         return Pending(plan, self.database.binding(snapshot), self.snapshot_json(snapshot), self.manifest())
 
     def _ungated_guesses(self, plan: Optional[Plan]) -> DjangoPlan:

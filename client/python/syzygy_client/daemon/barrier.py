@@ -75,7 +75,7 @@ class BarrierClient:
             patience = self._settings.timeout if self._daemon.answered else self._settings.connect_timeout
             return started + patience, patience
 
-        return _answer(*self._daemon.insist(_path(namespace, verb), body, what, until))
+        return _answer(*self._daemon.insist(_path(namespace, verb), body, what, until, self._settings.timeout))
 
 
 def _path(namespace: str, verb: str) -> str:

@@ -13,7 +13,7 @@ import random
 import selectors
 import ssl
 import time
-from typing import Any, Callable, Dict, Optional, Tuple
+from typing import Any, Callable, Dict, Optional, Tuple, Union
 from urllib.parse import quote
 
 from ..base.text_files import read_text
@@ -37,6 +37,10 @@ class Trouble(Exception):
     def __init__(self, message: str, retry_after: float = 0.0) -> None:
         self.retry_after = retry_after
         super().__init__(message)
+
+
+class StoreTrouble(Trouble):
+    """A daemon has answered that its store is unreachable, full or read-only."""
 
 
 class Daemon:
@@ -75,6 +79,7 @@ class Daemon:
         first = self._preferred
         said = []
         retry_after = 0.0
+        kind = Trouble
         for i in range(len(endpoints)):
             index = (first + i) % len(endpoints)
             try:
@@ -82,32 +87,61 @@ class Daemon:
             except Trouble as trouble:
                 said.append(f"{endpoints[index]}: {trouble}")
                 retry_after = max(retry_after, trouble.retry_after)
+                if isinstance(trouble, StoreTrouble):
+                    kind = StoreTrouble
                 continue
             self._preferred = index
             self._note_answer()
             return endpoints[index], answer
-        raise Trouble("; ".join(said), retry_after)
+        raise kind("; ".join(said), retry_after)
 
-    def insist(self, path: str, body: Optional[Message], what: str, until: Callable[[], Tuple[float, float]]) -> Tuple[Endpoint, Message]:
+    def insist(
+        self, path: str, body: Optional[Message], what: str, until: Callable[[], Tuple[float, float]], store_timeout: float = 0.0
+    ) -> Tuple[Endpoint, Message]:
         """Retries until a daemon responds. `until` returns the deadline and the timeout that it represents. After the deadline, this raises
         :class:`~..errors.Unavailable` with a message that begins with `what`.
+
+        While a daemon answers that its store is in trouble, it retries for at least `store_timeout`.
         """
         pause, longest = BACKOFF_SECONDS
+        store_end = self.clock() + store_timeout
+        extended_end = float("-inf")
         while True:
-            try:
-                return self.ask(path, body)
-            except Trouble as trouble:
-                end, patience = until()
-                left = end - self.clock()
-                if left <= 0:
-                    raise Unavailable(
-                        f"{what}: no Syzygy daemon answered within {patience:g} s. {trouble}. Check that syzygyd is running, that the address "
-                        f"is its HTTP one (port 7410 by default), and {self.settings.named('url')}"
-                    ) from None
-                self.note_silence(trouble)
-                jittered = max(pause * (0.5 + random.random() / 2), trouble.retry_after)
-                self._sleep(min(jittered, left))
-                pause = min(pause * 2, longest)
+            outcome = self._try(path, body, store_end)
+            if not isinstance(outcome, Trouble):
+                return outcome
+            trouble = outcome
+            if isinstance(trouble, StoreTrouble):
+                extended_end = min(store_end, self.clock() + self.settings.connect_timeout)  # in case the daemon stops answering
+            end, patience = until()
+            left = max(end, extended_end) - self.clock()
+            if left <= 0:
+                raise self._unavailable(what, trouble, patience)
+            self.note_silence(trouble)
+            jittered = max(pause * (0.5 + random.random() / 2), trouble.retry_after)
+            self._sleep(min(jittered, left))
+            pause = min(pause * 2, longest)
+
+    def _try(self, path: str, body: Optional[Message], store_end: float) -> "Union[Tuple[Endpoint, Message], Trouble]":
+        """The answer, or why to retry. The refusal of a full or read-only store is such a reason until `store_end`."""
+        try:
+            return self.ask(path, body)
+        except Trouble as trouble:
+            return trouble
+        except Refused as refused:
+            if refused.status == 429 and _is_of_store(refused.reason) and self.clock() < store_end:
+                return StoreTrouble(str(refused))
+            raise
+
+    def _unavailable(self, what: str, trouble: Trouble, patience: float) -> Unavailable:
+        if isinstance(trouble, StoreTrouble):
+            return Unavailable(
+                f"{what}: the Syzygy daemon is up, but its store is not. {trouble}. Rerun this command when the store has recovered"
+            )
+        return Unavailable(
+            f"{what}: no Syzygy daemon answered within {patience:g} s. {trouble}. Check that syzygyd is running, that the address "
+            f"is its HTTP one (port 7410 by default), and {self.settings.named('url')}"
+        )
 
     def note_silence(self, trouble: Trouble) -> None:
         """Warns at first, and then once a minute."""
@@ -118,7 +152,8 @@ class Daemon:
             return
         self._warned_at = now
         since = f" after {now - self._silent_since:.0f} s" if now > self._silent_since else ""
-        log.warning("no Syzygy daemon answers%s; retrying. %s", since, trouble)
+        problem = "the Syzygy daemon's store is unavailable" if isinstance(trouble, StoreTrouble) else "no Syzygy daemon answers"
+        log.warning("%s%s; retrying. %s", problem, since, trouble)
 
     def _note_answer(self) -> None:
         self.answered = True
@@ -272,12 +307,16 @@ def _refusal(endpoint: Endpoint, response: http.client.HTTPResponse, text: bytes
         detail = detail.replace(token, "***")
     after = _retry_after(response)
     if status in (502, 503, 504) or after is not None:
-        return Trouble(detail, min(after or 0.0, 60.0))
+        return (StoreTrouble if _is_of_store(reason) else Trouble)(detail, min(after or 0.0, 60.0))
     if status in (401, 403) and not token:
         detail += f". Set a token file with {token_setting}"
     if not known and status not in (401, 403):
         detail += ", with no explanation. Is this the HTTP address of a Syzygy daemon?"
     return Refused(f"{endpoint}: {detail}", reason, status)
+
+
+def _is_of_store(reason: str) -> bool:
+    return reason.startswith("STORE_")
 
 
 def _retry_after(response: http.client.HTTPResponse) -> Optional[float]:

@@ -57,28 +57,29 @@ def await_rollout(
     """
     deadline = time.monotonic() + timeout
     while True:
-        view = view_of(link, target)
+        view = view_of(link, target, deadline - time.monotonic())
         rollout = checked_rollout(link, view, release, deployed)
         if not rollout.obstacle or not meanwhile(view) or time.monotonic() >= deadline:
             return rollout
         time.sleep(ROLLOUT_POLL_SECONDS)
 
 
-def view_of(link: Settings, target: str) -> Message:
+def view_of(link: Settings, target: str, store_timeout: float = 0.0) -> Message:
     """Empty if the daemon does not know the target."""
     try:
-        return dict(_insist(link, f"/v1/targets/{segment(target)}", None, "could not ask which release is running")[1].get("target") or {})
+        _, answer = _insist(link, f"/v1/targets/{segment(target)}", None, "could not ask which release is running", store_timeout)
+        return dict(answer.get("target") or {})
     except Refused as refused:
         if refused.reason == "TARGET_UNKNOWN":
             return {}
         raise
 
 
-def end_vote_for_others(link: Settings, target: str, manifest: Message) -> None:
+def end_vote_for_others(link: Settings, target: str, manifest: Message, store_timeout: float = 0.0) -> None:
     """Ends the region's vote for the migrations that `manifest` lacks. It names no release, or it would count as the latest pipeline."""
     path = f"/v1/targets/{segment(target)}/join"
     body = {**visit(link), "manifest": manifest, "preDeploy": True}
-    OptionalFields(OF_JOIN).send(body, lambda known: _insist(link, path, known, "could not end the region's vote"))
+    OptionalFields(OF_JOIN).send(body, lambda known: _insist(link, path, known, "could not end the region's vote", store_timeout))
 
 
 def visit(link: Settings) -> Message:
@@ -91,10 +92,10 @@ def visit(link: Settings) -> Message:
     }
 
 
-def _insist(link: Settings, path: str, body: Optional[Message], what: str) -> Tuple[object, Message]:
+def _insist(link: Settings, path: str, body: Optional[Message], what: str, store_timeout: float) -> Tuple[object, Message]:
     daemon = Daemon(link)
     until = (daemon.clock() + link.connect_timeout, link.connect_timeout)
-    return daemon.insist(path, body, what, lambda: until)
+    return daemon.insist(path, body, what, lambda: until, store_timeout)
 
 
 def refuse_incompatible(link: Settings, target: str, release: str, manifest: Message, hints: Callable[[str], str] = lambda _: "") -> None:

@@ -239,7 +239,8 @@ class Session:
         what = "could not record the vote" if first_vote else "could not join the round"
         try:
             answer = self._join_fields.send(
-                self._join_request(pending, deadline), lambda body: self._daemon.insist(f"{self._base}/join", body, what, until)
+                self._join_request(pending, deadline),
+                lambda body: self._daemon.insist(f"{self._base}/join", body, what, until, deadline - now()),
             )
         except Unavailable:
             if self._joined:
