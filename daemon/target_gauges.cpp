@@ -16,6 +16,7 @@ void TargetGauges::see(const engine::TargetState& state) {
   seen.epoch = state.epoch;
   seen.revision = record.revision;
   seen.alerts = api::alerts_of(record, api::kDefaultPatience, before);
+  seen.requires_action = api::cause_of(record).attention == api::Attention::kNeedsSomebody;
   for (const round::Round& r : record.rounds) {
     if (r.state == round::State::kIndeterminate) seen.indeterminate = true;
     if (round::is_final(r.state)) continue;
@@ -34,6 +35,7 @@ void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
   all.waiting_parties += seen.waiting_parties;
   all.silent_instances += seen.silent_instances;
   if (seen.indeterminate) ++all.indeterminate_targets;
+  if (seen.requires_action) ++all.targets_requiring_action;
   bool stuck = false;
   for (const api::Alert& alert : seen.alerts) {
     const Duration age = now - alert.since;

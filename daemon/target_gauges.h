@@ -24,6 +24,7 @@ class TargetGauges {
     std::size_t indeterminate_targets = 0;
     std::size_t stuck_targets = 0;  // with the default patience
     std::size_t failed_targets = 0;
+    std::size_t targets_requiring_action = 0;
     std::size_t incompatible_targets = 0;
     std::size_t targets_with_lost_store = 0;
     std::size_t rejected_regions = 0;
@@ -44,6 +45,7 @@ class TargetGauges {
     std::size_t waiting_parties = 0;
     std::size_t silent_instances = 0;
     bool indeterminate = false;
+    bool requires_action = false;
     std::vector<api::Alert> alerts;
   };
 

@@ -1568,6 +1568,11 @@ components:
           description: "to list below the headline"
           items:
             type: string
+        departed:
+          type: array
+          description: "parties that joined with this plan and stopped waiting; not in `missing`. Empty from an older daemon"
+          items:
+            type: string
         counts:
           type: array
           description: "short summaries of what is missing"
@@ -1779,6 +1784,9 @@ components:
           description: "absent: an older daemon"
           allOf:
             - $ref: "#/components/schemas/ReleaseStatus"
+        excuseWarning:
+          type: string
+          description: "what continuing without any party can break, for people; empty: nothing is known. Region has a more exact one"
     OpaqueApplied:
       type: object
       description: "The last opaque plan that succeeded in a stage."
@@ -1913,6 +1921,9 @@ components:
           description: "set for ROUND_OPENED; absent: an older daemon"
     JoinRequest:
       type: object
+      required:
+        - request
+        - party
       properties:
         request:
           $ref: "#/components/schemas/RequestId"

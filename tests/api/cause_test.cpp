@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "api/regions.h"
+#include "api/release_status.h"
 #include "api/service.h"
 #include "base/sha256.h"
 #include "round/codec.h"
@@ -254,8 +255,68 @@ TEST(Cause, AnExpiredRoundKeepsWhoWasMissing) {
   EXPECT_THAT(p.cause().missing, ElementsAre(PartyName{"ap-south"}));
   p.later(24h);
   EXPECT_EQ(p.cause().text, said);
-  p.join("eu-west");  // who was awaited then is awaited now
-  EXPECT_EQ(p.cause().text, "Waiting for ap-south, us-east.");
+  p.join("eu-west", Played::plan("0043"));  // who was awaited then is awaited now
+  EXPECT_THAT(p.cause().missing, ElementsAre(PartyName{"ap-south"}, PartyName{"us-east"}));
+}
+
+std::vector<std::string> offered_excuses(const Cause& cause) {
+  std::vector<std::string> parties;
+  for (const NextCommand& next : cause.next) {
+    if (next.command.starts_with("syzygy target excuse")) parties.push_back(next.arguments.at(3));
+  }
+  return parties;
+}
+
+void expect_only_ap_south_is_blamed(const Cause& cause) {
+  EXPECT_THAT(cause.missing, ElementsAre(PartyName{"ap-south"})) << cause.text;
+  EXPECT_THAT(cause.departed, ElementsAre(PartyName{"eu-west"})) << cause.text;
+  EXPECT_EQ(cause.missing_unnamed, 0U);
+  EXPECT_THAT(offered_excuses(cause), ElementsAre("ap-south"));
+}
+
+TEST(Cause, ARegionThatStoppedWaitingIsNeitherMissingNorSkipped) {
+  Played p;
+  p.release("0041").later(24h).join("eu-west").join("us-east");
+  round::Leave leave;
+  leave.request = {p.record.rounds[0].members[0].incarnation, 2};
+  expect_only_ap_south_is_blamed(p.say(leave).cause());
+  EXPECT_EQ(p.cause().text, "Waiting for ap-south. eu-west joined and stopped waiting. Run its pipeline again.");
+  EXPECT_EQ(p.join("eu-west").cause().text, "Waiting for ap-south.");
+}
+
+TEST(Cause, NorIsOneThatTimedOutInAnEarlierRound) {
+  for (const Duration gap : {Duration{1min}, Duration{24h}}) {  // that round lingers, or has retired
+    Played p;
+    p.release("0041").later(24h).join("eu-west").later(30min).later(gap).join("us-east");
+    expect_only_ap_south_is_blamed(p.cause());
+    p.later(30min);
+    ASSERT_EQ(p.cause().state, round::State::kExpired);
+    expect_only_ap_south_is_blamed(p.cause());
+  }
+}
+
+TEST(Cause, ARegionWhoseLeaseHasEndedMayBeDown) {
+  Played p;
+  p.release("0041").later(24h).join("eu-west").later(4min).join("us-east").later(2min);
+  EXPECT_THAT(offered_excuses(p.cause()), ElementsAre("ap-south", "eu-west"));
+}
+
+TEST(Cause, AnOfferToSkipARegionWarnsUnlessThePlanIsPreDeploy) {
+  const std::string warning = "Migration 0042 can break old code in a region that is skipped.";
+  const std::string advice = warning + " Only if no old code runs in ap-south, continue without it";
+  Plan drop = Played::plan("0042");
+  drop.steps[0].stage = Stage::kPostDeploy;
+  Played p;
+  p.release("0041").later(24h);
+  Played additive = p;
+  EXPECT_EQ(additive.join("eu-west").join("us-east").cause().next.at(0).does, "Continue without ap-south");
+  EXPECT_EQ(excuse_warning(additive.record), "");
+
+  EXPECT_EQ(p.join("eu-west", drop).join("us-east", drop).cause().next.at(0).does, advice);
+  EXPECT_EQ(excuse_warning(p.record), warning);
+  EXPECT_EQ(p.join("ap-south", std::nullopt).cause().next.at(0).does, advice) << "with an older image";
+  EXPECT_EQ(p.later(31min).cause().next.at(0).does, advice) << "after the timeout";
+  EXPECT_EQ(p.later(24h).cause().next.at(0).does, advice) << "once the round has retired";
 }
 
 TEST(Cause, AnIndeterminateRoundNamesWhoRanItAndTheWayOut) {

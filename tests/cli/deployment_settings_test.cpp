@@ -95,6 +95,17 @@ TEST_F(DeploymentSettings, OnlyDeploymentsWithRegionsReadDatabaseUrl) {
   for (const char* command : {"check", "lint", "plan"}) EXPECT_EQ(settings(kRegions, {command}).database, "");
 }
 
+TEST_F(DeploymentSettings, WithAQuorumOnlyMigrateReadsDatabaseUrl) {
+  environment_["DATABASE_URL"] = "sqlite:app.db";
+  EXPECT_EQ(settings("", {"migrate", "--quorum", "3"}).database, "sqlite:app.db");
+  EXPECT_EQ(settings("", {"migrate", "--expect", "eu,us"}).database, "sqlite:app.db");
+  EXPECT_EQ(settings("", {"migrate", "--quorum", "3", "--database", "sqlite:own.db"}).database, "sqlite:own.db");
+  environment_["SYZYGY_QUORUM"] = "3";
+  EXPECT_EQ(settings("", {"migrate"}).database, "sqlite:app.db");
+  for (const char* command : {"wait", "can-deploy", "doctor"}) EXPECT_EQ(settings("", {command}).database, "");
+  for (const char* command : {"run", "exec"}) EXPECT_EQ(settings("", {command, "--", "true"}).database, "");
+}
+
 TEST_F(DeploymentSettings, EveryCommandReadsAndChecksTheRegions) {
   EXPECT_THAT(settings(kRegions, {"status"}).regions, testing::ElementsAre("eu", "us"));
   for (const char* wrong : {"regions = 3", "regions = []", R"(regions = ["eu", "eu"])", R"(regions = ["eu", ""])"}) {
@@ -106,10 +117,21 @@ TEST_F(DeploymentSettings, EveryCommandReadsAndChecksTheRegions) {
 
 TEST_F(DeploymentSettings, MessagesSayRegionButKeepNamesAndFlags) {
   const std::string text = "Waiting for 2 parties (party-1, a.party); pass --party to the party.";
-  EXPECT_EQ(in_region_terms(settings("", {"status"}), text), text);
-  EXPECT_EQ(in_region_terms(settings(kRegions, {"status"}), text),
+  EXPECT_EQ(in_region_terms(settings("", {"status"}), text),
             "Waiting for 2 regions (party-1, a.party); pass --party to the region.");
   EXPECT_EQ(in_region_terms(settings(kRegions, {"status", "--target", "party"}), "target party"), "target party");
+}
+
+TEST(GatheringLine, DoesNotCallARegionMissingThatStoppedWaiting) {
+  v1::Round round;
+  round.set_state(v1::ROUND_STATE_GATHERING);
+  round.set_present(1);
+  round.mutable_quorum()->set_parties(3);
+  round.mutable_cause()->add_missing("ap");
+  round.mutable_cause()->add_departed("eu");
+  EXPECT_EQ(workflow::round_line({}, round), "1 of 3 here; missing ap; eu stopped waiting");
+  for (const char* of_roster : {"ap", "eu"}) round.add_missing(of_roster);
+  EXPECT_EQ(workflow::round_line({}, round), "1 of 3 here; missing ap; eu stopped waiting");
 }
 
 TEST(GatheringLine, DoesNotCountPastTheQuorum) {

@@ -155,7 +155,12 @@ std::string barrier_state(v1::BarrierState state) {
 }
 
 Exit all(const Context& context, Client& client, Detail detail) {
-  const auto targets = SYZYGY_TRY(from_daemon(context, known_targets(context, client, false)));
+  auto targets = SYZYGY_TRY(from_daemon(context, known_targets(context, client, false)));
+  if (context.settings.output != "json") {  // the most urgent first, as on the dashboard
+    std::ranges::sort(targets, {}, [](const v1::TargetSummary& target) {
+      return std::pair{target.cause().attention(), target.name()};
+    });
+  }
   v1::ListTargetsResponse everything;
   for (const v1::TargetSummary& target : targets) {
     if (context.settings.output == "json") {

@@ -19,6 +19,15 @@ namespace {
 
 constexpr int kRebindAttempts = 10;  // for the lock on the fence row, which a running migration holds
 
+// The waiting regions rejoin after an excuse, so the rest of the answer is already outdated.
+std::string result_text(const Context& context, const v1::SetTargetRequest& request, const v1::Target& target) {
+  if (!request.has_excuse()) return target_report(target, command_completer(context.settings));
+  for (const v1::Excuse& excuse : target.excuses()) {
+    if (excuse.party() == request.excuse().party()) return excuse_line(excuse) + "\n";
+  }
+  return escape_controls(request.excuse().party()) + " is not excused\n";
+}
+
 Exit send(const Context& context, v1::SetTargetRequest request) {
   const auto client = SYZYGY_TRY(open_client(context));
   *request.mutable_request() = fresh_request();
@@ -39,9 +48,8 @@ Exit send(const Context& context, v1::SetTargetRequest request) {
     }
   }
   if (context.settings.collected != nullptr) return kExitOk;  // rebind() prints one result for all tenants
-  fmt::print("{}", context.settings.output == "json"
-                       ? to_json(answer->target()) + "\n"
-                       : target_report(answer->target(), command_completer(context.settings)));
+  fmt::print("{}", context.settings.output == "json" ? to_json(answer->target()) + "\n"
+                                                     : result_text(context, request, answer->target()));
   return kExitOk;
 }
 

@@ -121,10 +121,7 @@ std::string region_lines(const v1::Target& target) {
   std::string out;
   for (const std::string& row : region_table(target)) out += "  " + row + "\n";
   for (const std::string& note : gate_notes(target)) out += "  " + note + "\n";
-  for (const v1::Excuse& excuse : target.excuses()) {
-    out += fmt::format("  excused: {} until {} ({})\n", escape_controls(excuse.party()),
-                       workflow::time_text(excuse.until()), escape_controls(excuse.reason()));
-  }
+  for (const v1::Excuse& excuse : target.excuses()) out += "  " + excuse_line(excuse) + "\n";
   if (target.has_pin()) {
     const v1::Quorum& pin = target.pin();
     out += "  pinned to " +
@@ -211,6 +208,11 @@ std::string target_report(const v1::Target& target, const workflow::CommandCompl
     if (!section.empty()) out += "\n" + section;
   }
   return out;
+}
+
+std::string excuse_line(const v1::Excuse& excuse) {
+  return fmt::format("excused: {} until {} ({})", escape_controls(excuse.party()), workflow::time_text(excuse.until()),
+                     escape_controls(excuse.reason()));
 }
 
 std::string target_line(const v1::TargetSummary& target) {

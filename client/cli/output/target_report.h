@@ -16,6 +16,8 @@ enum class Detail : std::uint8_t { kBrief, kVerbose };
 std::string target_report(const v1::Target& target, const workflow::CommandCompleter& complete,
                           Detail detail = Detail::kBrief, const std::string& first = {});
 
+std::string excuse_line(const v1::Excuse& excuse);
+
 // A target's line in `syzygy status` and `syzygy target list`.
 std::string target_line(const v1::TargetSummary& target);
 

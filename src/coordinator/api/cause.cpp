@@ -207,13 +207,16 @@ Cause expired(const round::Record& record, const round::Round& r) {
   const bool past = record.past && &r == &*record.past;  // then the standings encode this (round/last_outcome.cpp)
   std::set<PartyName> waited, came, absent;
   for (const round::Member& member : r.members) {
-    const bool stayed = past ? member.standing == round::Standing::kLive : round::waited_until_deadline(r, member);
-    if (stayed) waited.insert(member.party);
+    if (has_timed_out(record, r, member)) waited.insert(member.party);
     (past && member.standing == round::Standing::kLapsed ? absent : came).insert(member.party);
   }
   absent.insert(r.effective.roster.begin(), r.effective.roster.end());
   if (r.effective.roster.empty()) absent.merge(round::usual_parties(record, r));
   for (const PartyName& party : came) absent.erase(party);
+  std::set<PartyName> departed = departed_parties(record, r);
+  std::erase_if(departed, [&](const PartyName& party) { return came.contains(party); });
+  for (const PartyName& party : departed) absent.erase(party);
+  out.departed.assign(departed.begin(), departed.end());
   out.missing.assign(absent.begin(), absent.end());
   out.here.assign(waited.begin(), waited.end());
   if (waited.empty()) {
@@ -222,7 +225,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
   }
   out.attention = Attention::kNeedsSomebody;
   const std::size_t lacked = r.effective.parties > waited.size() ? r.effective.parties - waited.size() : 0;
-  out.missing_unnamed = lacked > absent.size() ? lacked - absent.size() : 0;
+  out.missing_unnamed = lacked - std::min(lacked, absent.size() + departed.size());
   if (lacked == 0) {
     out.missing.clear();
     out.add("Timed out: " + names_of(waited) + " stopped waiting before anything was applied.");
@@ -237,6 +240,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
   }
   out.add("Timed out: " + names_of(waited) + " waited for " +
           (absent.empty() ? count_of(lacked, "more region", "more regions") : names_of(absent)) + ".");
+  if (!departed.empty()) out.add(names_of(departed) + " had timed out before that.");
   out.add("Run the pipelines again when all regions are available.");
   if (!absent.empty() && round::is_gated(r.plan) && !record.ballots.empty()) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));

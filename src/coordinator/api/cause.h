@@ -38,6 +38,7 @@ struct Cause {
   std::vector<PartyName> here;
   std::vector<PartyName> missing;
   std::size_t missing_unnamed = 0;
+  std::vector<PartyName> departed;  // joined with this plan and stopped waiting; never among `missing`
   std::string step;
   std::optional<Instant> since;
   std::optional<Instant> gives_up_at;

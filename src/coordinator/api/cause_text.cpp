@@ -129,23 +129,48 @@ std::optional<std::string> classification_difference(const round::Record& record
   return omitted_from_stage(record, first, second);
 }
 
+bool has_timed_out(const round::Record& record, const round::Round& r, const round::Member& member) {
+  // A retired round has only its standings to say so (round/last_outcome.cpp).
+  const bool is_past = record.past && &r == &*record.past;
+  return is_past ? member.standing == round::Standing::kLive : round::waited_until_deadline(r, member);
+}
+
 std::map<PartyName, std::string> parties_with_other_plan(const round::Record& record, const round::Round& r) {
   std::map<PartyName, std::string> parties;
-  const auto add = [&](const round::Round& other, bool is_past) {
+  const auto add = [&](const round::Round& other) {
     if (other.state != round::State::kExpired || other.hash == r.hash || other.plan.stage != r.plan.stage) return;
     const std::string difference =
         classification_difference(record, r, other).value_or(round::first_difference(r.plan, other.plan));
     for (const round::Member& member : other.members) {
-      const bool waited =
-          is_past ? member.standing == round::Standing::kLive : round::waited_until_deadline(other, member);
-      if (waited) parties.try_emplace(member.party, difference);
+      if (has_timed_out(record, other, member)) parties.try_emplace(member.party, difference);
     }
   };
-  for (const round::Round& other : record.rounds) add(other, false);
-  if (record.past) add(*record.past, true);
+  for (const round::Round& other : record.rounds) add(other);
+  if (record.past) add(*record.past);
   const bool is_past = record.past && &r == &*record.past;  // then it also lists the parties that were missing
   for (const round::Member& member : r.members) {
     if (!is_past || member.standing == round::Standing::kLive) parties.erase(member.party);
+  }
+  return parties;
+}
+
+std::set<PartyName> departed_parties(const round::Record& record, const round::Round& r) {
+  std::set<PartyName> parties;
+  const auto add_timed_out = [&](const round::Round& other) {
+    if (&other == &r || other.state != round::State::kExpired || other.hash != r.hash) return;
+    for (const round::Member& member : other.members) {
+      if (has_timed_out(record, other, member)) parties.insert(member.party);
+    }
+  };
+  std::ranges::for_each(record.rounds, add_timed_out);
+  if (record.past) add_timed_out(*record.past);
+  if (r.state != round::State::kGathering) return parties;
+  for (const round::Member& member : r.members) {
+    // One whose lease ended before its deadline may be down.
+    const bool has_lapsed_in_time =
+        member.standing == round::Standing::kLapsed && member.deadline <= member.lease_until;
+    const bool has_left = member.standing == round::Standing::kLeft || has_lapsed_in_time;
+    if (has_left && member.vote_until == Instant{}) parties.insert(member.party);
   }
   return parties;
 }
@@ -164,7 +189,8 @@ NextCommand suggest_excuse(const round::Record& record, const PartyName& party) 
   if (!round::known_parties(record).contains(party)) arguments.emplace_back("--new-name");
   const std::string warning = excuse_warning(record, party);
   if (warning.empty()) return suggest(std::move(arguments), "Continue without " + party.value);
-  return suggest(std::move(arguments), warning + " If it is down, continue without it");
+  return suggest(std::move(arguments),
+                 warning + " Only if no old code runs in " + party.value + ", continue without it");
 }
 
 NextCommand suggest_inspection(const round::Record& record, std::string does) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,12 @@ std::map<PartyName, std::string> parties_with_other_plan(const round::Record& re
 
 // A syzygy command with these arguments.
 NextCommand suggest(std::vector<std::string> arguments, std::string does);
+// Whether the member waited until its deadline. REQUIRES: `r` has expired, and is a round of `record` or its past.
+bool has_timed_out(const round::Record& record, const round::Round& r, const round::Member& member);
+// The parties that came with the plan of `r` and stopped waiting, in `r` while it gathers or in a round that timed out.
+// They are not down, and may have returned since.
+std::set<PartyName> departed_parties(const round::Record& record, const round::Round& r);
+
 NextCommand suggest_excuse(const round::Record& record, const PartyName& party);
 // Changes nothing, so it comes before any command that could let a step run under old code.
 NextCommand suggest_inspection(const round::Record& record, std::string does);

@@ -276,6 +276,7 @@ class Gathering {
     explain_visits();
     const bool is_outvoted =
         explain_earlier_plans(absent) + explained_.size() >= std::max<std::size_t>(here_.size(), 1);
+    const std::set<PartyName> departed = explain_timeouts();
     for (const PartyName& party : explained_) absent.erase(party);
     const std::size_t unexplained = lacks > explained_.size() ? lacks - explained_.size() : 0;
     if (unexplained > 0) out_.counts.insert(out_.counts.begin(), std::to_string(unexplained) + " missing");
@@ -295,7 +296,8 @@ class Gathering {
       out_.next.push_back(suggest_inspection(record_, "See which release each region runs and has voted for"));
     }
     if (is_outvoted) return;  // going on alone would apply a plan that the other regions may never be able to follow
-    std::erase_if(excusable, [&](const PartyName& party) { return !may_be_down(record_, party); });
+    std::erase_if(excusable,
+                  [&](const PartyName& party) { return departed.contains(party) || !may_be_down(record_, party); });
     for (const PartyName& party : first_few(excusable)) out_.next.push_back(suggest_excuse(record_, party));
   }
 
@@ -394,6 +396,24 @@ class Gathering {
     if (others.empty()) return 0;
     because(names_of(std::views::keys(others)) + " last joined with a different plan: " + others.begin()->second + ".");
     return others.size();
+  }
+
+  // Returns the parties that it has explained. Voters come and go routinely.
+  std::set<PartyName> explain_timeouts() {
+    if (has_votes_) return {};
+    std::set<PartyName> departed = departed_parties(record_, r_);
+    std::erase_if(departed, [&](const PartyName& party) {
+      const bool would_count =
+          !record_.excuses.contains(party) && (r_.effective.roster.empty() || r_.effective.roster.contains(party));
+      return !would_count || here_.contains(party) || explained_.contains(party);
+    });
+    if (departed.empty()) return departed;
+    because(names_of(departed) + " joined and stopped waiting. Run " +
+            (departed.size() == 1 ? "its pipeline" : "their pipelines") + " again.");
+    out_.counts.push_back(std::to_string(departed.size()) + " stopped waiting");
+    out_.departed.assign(departed.begin(), departed.end());
+    explained_.insert(departed.begin(), departed.end());
+    return departed;
   }
 
   void explain_visits() {

@@ -382,6 +382,32 @@ ReleaseName idle_release(const round::Record& record, const PartyName& party) {
   return outlasted_vote ? run->release : voter.release;
 }
 
+std::string excuse_warning(const round::Record& record) {
+  const auto warning = [](const std::string& subject) {
+    return escape_controls(subject + " can break old code in a region that is skipped.");
+  };
+  // The pipelines of a round that has timed out will return with its plan.
+  const round::Round* shown = foremost(record);
+  std::vector<const round::Round*> waiting;
+  if (shown != nullptr && shown->state == round::State::kExpired) waiting.push_back(shown);
+  for (const round::Round& r : record.rounds) {
+    if (r.state == round::State::kGathering) waiting.push_back(&r);
+  }
+  for (const round::Round* r : waiting) {
+    const auto gated =
+        std::ranges::find_if(r->plan.steps, [&](const Step& step) { return round::is_gated(r->plan, step); });
+    if (gated == r->plan.steps.end()) continue;
+    if (r->plan.opaque) return warning("This run");
+    return warning((gated->direction == Direction::kUp ? "Migration " : "Reverting migration ") + gated->id.value);
+  }
+  if (waiting.empty()) return {};
+  // An excuse for the pre-deploy stage lasts into the post-deploy stage.
+  for (const PendingMigration& pending : pending_migrations(record)) {
+    if (pending.step.stage != Stage::kPreDeploy) return warning("Migration " + pending.step.id.value);
+  }
+  return {};
+}
+
 std::string excuse_warning(const round::Record& record, const PartyName& party) {
   const ReleaseName release = last_release(record, party);
   for (const round::Round& r : record.rounds) {
@@ -392,7 +418,7 @@ std::string excuse_warning(const round::Record& record, const PartyName& party) 
                              step.id.value + " is applied.");
     }
   }
-  return {};
+  return excuse_warning(record);
 }
 
 bool may_be_down(const round::Record& record, const PartyName& party) {

@@ -103,7 +103,9 @@ std::optional<Reply> check_set_target(Draft& draft, const SetTarget& set) {
                    "target " + record.target.value +
                        " has an unfinished round or a running instance, so it cannot be archived; see syzygy status "
                        "--target " +
-                       record.target.value);
+                       record.target.value +
+                       ". If its environment was deleted, end the round with the command abort, and after a lost "
+                       "applier also with resolve --attest-database-gone");
   }
   if (empties_roster(record, set)) {
     return refused(ErrorCode::kFailedPrecondition, "ROSTER_EMPTY",

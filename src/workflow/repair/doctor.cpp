@@ -234,7 +234,9 @@ class Doctor {
       return false;
     }
     client_ = *client;
-    const auto answer = client_->list_targets(v1::ListTargetsRequest{}, context_.within(kProbeMax));
+    v1::ListTargetsRequest one;
+    one.set_page_size(1);  // each listed target costs the daemon a round trip to its store
+    const auto answer = client_->list_targets(one, context_.within(kProbeMax));
     if (answer) {
       check_clock(*answer);
       check_records(*answer);

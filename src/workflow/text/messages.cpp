@@ -32,14 +32,18 @@ std::string listed(const Names& names) {
   return text;
 }
 
+// A region that came and stopped waiting is not missing.
 std::string missing_text(const v1::Round& round) {
-  if (round.missing_size() > 0) return "missing " + joined({round.missing().begin(), round.missing().end()});
-  const auto needed = round.quorum().parties();
-  const auto& usual = round.cause().missing();  // inferred from the previous round
-  if (!usual.empty() && round.present() + static_cast<unsigned>(usual.size()) == needed) {
-    return "missing " + joined({usual.begin(), usual.end()});
-  }
-  return round.present() < needed ? fmt::format("missing {}", needed - round.present()) : "";
+  const v1::Cause& cause = round.cause();
+  std::vector<std::string> names(round.missing().begin(), round.missing().end());
+  std::erase_if(names, [&](const std::string& name) { return std::ranges::count(cause.departed(), name) > 0; });
+  if (!names.empty()) return "missing " + joined(names);
+  const int lacks =
+      static_cast<int>(round.quorum().parties()) - static_cast<int>(round.present()) - cause.departed_size();
+  if (lacks <= 0) return "";
+  // Without a roster, the daemon infers the names from the previous round.
+  return "missing " + (cause.missing_size() == lacks ? joined({cause.missing().begin(), cause.missing().end()})
+                                                     : std::to_string(lacks));
 }
 
 std::string step_text(const v1::Round& round) {
@@ -58,6 +62,7 @@ std::string gathering_line(const v1::Target& target, const v1::Round& round) {
                                               : fmt::format("{} of {} here", round.present(), needed);
   if (!names.empty()) line += ": " + joined(names);
   if (const std::string absent = missing_text(round); !absent.empty()) line += "; " + absent;
+  if (!round.cause().departed().empty()) line += "; " + listed(round.cause().departed()) + " stopped waiting";
   std::vector<std::string> visitors;
   for (const auto& visit : target.visits()) {
     if (std::ranges::find(names, safe(visit.party())) == names.end() &&

@@ -82,6 +82,36 @@ class OnCall(CliTest):
                 self.assertEqual(run.code, 0, (command[1], run))
                 self.finished(site)
 
+    def test_each_screen_warns_before_a_region_is_skipped_for_a_drop(self) -> None:
+        site = self.site(m0001_users=USERS)
+        self.assertEqual(site.together(), [0, 0, 0], site.said())
+        site.write(m0002_drop="DROP TABLE users;")
+        site.start(*site.migrate("eu-west"), name="waits-eu-west")
+        site.until("1 of 3 here")
+        log = syzygy(*site.migrate("us-east", "--timeout", f"{2 * SLOWNESS}s")).err
+        doctor = syzygy("doctor", "--target", site.target, "--daemon", self.daemon.grpc).out
+        for said in (log, site.status(), doctor):
+            (offer,) = [line for line in said.splitlines() if "target excuse" in line]  # none for us-east, which came
+            self.assertIn("Migration 0002 can break old code in a region that is skipped. Only if no old code runs in ap-south", offer)
+        self.assertIn("us-east joined and stopped waiting", site.status())
+
+    def test_a_frozen_applier_that_blocks_its_successor_requires_action(self) -> None:
+        site = self.site(True, m0001_slow="-- syzygy:no-transaction\n-- syzygy:stage pre_deploy\nSELECT pg_sleep(600);")
+        frozen = site.start(*site.migrate("eu-west", "--lease", LEASE, quorum=1), name="frozen")
+        with self.postgres.connect("postgres") as observer:
+            sleeping = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+            (pid,) = wait_until("the step runs", lambda: observer.execute(sleeping).fetchone())
+            frozen.popen.send_signal(signal.SIGSTOP)
+            site.start(*site.migrate("us-east", quorum=1), name="next")
+            site.until(f"pg_terminate_backend({pid})")
+            site.until("Action required")
+            with urllib.request.urlopen(f"{self.daemon.url}/metrics", timeout=BOUND) as metrics:
+                self.assertIn(f'syzygy_target_action_required{{target="{site.target}"}} 1', metrics.read().decode())
+            self.site(m0001_users=USERS, target="a-quiet-target").alone()
+            listed = [line.split()[0] for line in syzygy("status", "--daemon", self.daemon.grpc).out.splitlines()]
+            self.assertLess(listed.index(site.target), listed.index("a-quiet-target"))
+            observer.execute("SELECT pg_terminate_backend(%s)", [pid])
+
     def test_the_pipelines_log_says_it_too(self) -> None:
         site = self.two_wait()
         run = next(run for name, run in site.runs.items() if name.startswith("waits-"))

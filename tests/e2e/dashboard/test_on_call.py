@@ -9,7 +9,7 @@ from typing import Any, Dict
 
 from ..support.daemon import get_json
 from ..support.processes import wait_until
-from .api import listed, new_request
+from .api import listed, new_request, step
 from .case import DashboardCase
 
 MANY = 60
@@ -162,6 +162,18 @@ class OnCall(DashboardCase):
         self.browser.run("document.querySelector('#act [name=actor]').value = '';")
         self.browser.type('#act [name="reason"]', reason)
         self.browser.type('#act [name="actor"]', "Ada")
+
+    def test_warns_before_a_drop_goes_on_without_a_party(self) -> None:
+        drop = {"stage": "STAGE_POST_DEPLOY", "steps": [{**step("0002"), "stage": "STAGE_POST_DEPLOY"}]}
+        for party in ("eu-west", "us-east"):
+            self.api.join("skipped", party, [], {"roster": ["ap-south", "eu-west", "us-east"]}, plan=drop)
+        self.api.post("/v1/targets/skipped/leave", {"request": {"incarnation": "i-us-east", "sequence": "2"}, "reason": "timed out"})
+        self.show("skipped")
+        self.browser.wait_text('[data-party="us-east"]', "stopped waiting")
+        self.assertEqual(self.browser.all('[data-act="excuse"][data-party="us-east"]'), [])
+        self.browser.click('[data-act="excuse"]')
+        self.browser.wait_text("#act [data-warning]", "Migration 0002 can break old code")
+        self.browser.click('#act [data-do="close"]')
 
     def test_goes_on_without_a_party_where_it_is_missing(self) -> None:
         show = self.browser

@@ -3,6 +3,7 @@
 Run by ctest (e2e_django_applier) through in_venv.py. $SYZYGYD names the daemon.
 """
 
+import re
 import signal
 import unittest
 
@@ -12,6 +13,7 @@ from ..support.daemon import Daemon
 from ..support.pooler import Pooler
 from ..support.postgres import SUPERUSER, Postgres
 from ..support.processes import SLOWNESS, Process, free_port, wait_until
+from ..support.site import syzygy
 from .shop import FILL, HOLD, INITIAL, PARTIES, SETTINGS, STEPS, Shop
 
 LEASE = 3 * SLOWNESS
@@ -254,6 +256,19 @@ class ApplierTest(unittest.TestCase):
         self.assertEqual(frozen.fills(), 1)
         self.ended(busy, healthy)
         self.assertNotIn("was lost", healthy.output())
+
+    def test_a_long_wait_for_a_frozen_applier_requires_action(self) -> None:
+        shop = self.shop({"0002_fill!": FILL}, applied="")
+        with self.postgres.connect(shop.database) as gate:
+            gate.execute("SELECT pg_advisory_lock(1)")
+            clusters = shop.together(parties=PARTIES[:2], quorum=2, SHOP_SQL=GATE)
+            clusters[shop.applier(clusters, "pg_advisory_xact_lock")].popen.send_signal(signal.SIGSTOP)
+
+            def status() -> str:
+                return syzygy("status", "--target", shop.target, "--daemon", self.daemon.grpc).out
+
+            wait_until("the successor is blocked", lambda: "waiting for a lock held by" in status())
+            wait_until("that requires action", lambda: re.search("(?s)Action required.*waiting for a lock held by", status()))
 
     def lose_commit(self, shop: Shop) -> None:
         """As a failover to a standby that lacks 0002_size."""

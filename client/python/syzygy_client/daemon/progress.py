@@ -10,6 +10,7 @@ RUNNING = "KIND_RUNNING"
 LOCK_WAIT = "KIND_LOCK_WAIT"
 RECONNECTING = "KIND_RECONNECTING"
 _LISTENERS = "syzygy_listeners"  # an attribute of a migration while it runs
+LONG_WAIT_SECONDS = 10.0  # the daemon asks for an operator once a lock wait is reported to have lasted this long
 
 
 @dataclass(frozen=True)

@@ -246,9 +246,13 @@ def _gathering(view: Message, one: Message) -> str:
     here = sorted({printable(str(m.get("party"))) for m in one.get("members", []) if m.get("standing") == "STANDING_COUNTED"})
     needed = number(one.get("quorum") or {}, "parties")
     line = f"{len(here)} of {needed} here" + (f": {', '.join(here)}" if here else "")
-    missing = one.get("missing") or []
-    if missing or len(here) < needed:
-        line += f"; missing {', '.join(map(printable, missing)) or needed - len(here)}"
+    departed = (one.get("cause") or {}).get("departed") or []
+    missing = [party for party in one.get("missing") or [] if party not in departed]
+    lacks = needed - len(here) - len(departed)
+    if missing or lacks > 0:
+        line += f"; missing {', '.join(map(printable, missing)) or lacks}"
+    if departed:
+        line += f"; {_listed([printable(str(party)) for party in departed])} stopped waiting"
     for other in one.get("diverged", []):
         line += (
             f"; plan differs from {', '.join(map(printable, other.get('otherParties', [])))}: {printable(other.get('firstDifference', ''))}"

@@ -18,7 +18,7 @@ from ..base.interrupts import unmasked
 from ..daemon.coded_message import coded
 from ..daemon.http_client import Message, printable
 from ..daemon.plan import UP, Step
-from ..daemon.progress import LOCK_WAIT, Progress
+from ..daemon.progress import LOCK_WAIT, LONG_WAIT_SECONDS, Progress
 from ..daemon.round_rules import EXIT_DATABASE, EXIT_DISAGREE
 from ..daemon.round_state import Begun, Claim, Snapshot
 from ..errors import RoundEnded, SyzygyError
@@ -117,6 +117,7 @@ class Target:
         self._say = say
         self._patience = patience
         self._told = ""
+        self._told_at: Optional[float] = None  # None once the wait has been reported as long
 
     @classmethod
     def of(
@@ -276,8 +277,11 @@ class Target:
             return None  # only another process's poll, which is not worth reporting
         text = f"blocked by {blocker.role}: {blocker.session}" if blocker.role else f"blocked by {blocker.session}"
         if text != self._told:
-            self._told = text
+            self._told, self._told_at = text, time.monotonic()
             self._say(Progress(text, LOCK_WAIT, blocker.pid, blocker.session, coded_note=_coded_blocker(blocker)))
+        elif self._told_at is not None and (waited := time.monotonic() - self._told_at) >= LONG_WAIT_SECONDS:
+            self._told_at = None
+            self._say(Progress(f"still {text}", LOCK_WAIT, blocker.pid, blocker.session, waited=waited, coded_note=_coded_blocker(blocker)))
         if self._patience.terminates and blocker.pid and self._is_lost_applier(blocker, claim) and self._db.terminate(blocker.pid):
             return None
         return blocker

@@ -114,6 +114,7 @@ void write_gate(const round::Record& record, Instant now, v1::Target* message) {
   write_settings(record.gate, message);
   if (const Duration after = round::expiry_of(record); after.count() > 0)
     *message->mutable_expire_after() = to_proto(after);
+  message->set_excuse_warning(api::excuse_warning(record));
   std::map<ReleaseName, round::Compatibility> checked;
   const auto pending =
       record.gate.presences.all().empty() ? std::vector<api::PendingMigration>{} : api::pending_migrations(record);

@@ -183,6 +183,7 @@ void write(const api::Cause& cause, v1::Cause* message) {
   if (cause.state) message->set_state(to_proto(*cause.state));
   for (const PartyName& party : cause.here) message->add_here(party.value);
   for (const PartyName& party : cause.missing) message->add_missing(party.value);
+  for (const PartyName& party : cause.departed) message->add_departed(party.value);
   message->set_missing_unnamed(static_cast<std::uint32_t>(cause.missing_unnamed));
   message->set_step(cause.step);
   message->set_label(cause.label);

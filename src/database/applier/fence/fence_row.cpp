@@ -67,7 +67,8 @@ void BlockerHandler::handle(const db::Blocker& blocker) {
   report(progress_, {.kind = Progress::Kind::kBlocked,
                      .text = "blocked by " + by + ": " + blocker.session,
                      .coded = std::move(coded),
-                     .blocker = blocker});
+                     .blocker = blocker,
+                     .waited = std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now() - began_)});
   // An operator started the break-glass run deliberately, so only an operator may end it.
   if (policy_ != BlockedPolicy::kTerminate || blocker.pid == 0 || blocker.break_glass) return;
   const auto ended = db_.sessions()->terminate(blocker.pid);

@@ -4,6 +4,7 @@
 // (CREATE INDEX CONCURRENTLY) would wait for it.
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <variant>
@@ -40,6 +41,7 @@ class BlockerHandler {
   const BlockedPolicy policy_;
   const OnProgress& progress_;
   const bool local_;
+  const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   std::string last_reported_;
 };
 

@@ -17,6 +17,8 @@ function excuseButton(target, name) {
   return idleRelease || rolledBackFrom ? null : act('excuse', 'Excuse region…', {party: name, target: target.name});
 }
 
+const excuseWarning = (target, name) => regionOf(target, name).excuseWarning || (target || {}).excuseWarning;
+
 // The daemon suggests an excuse only for a region that may be down.
 const offersExcuse = ({missing = [], next = []}) => missing.length === 1 && next.some((one) => beginsWith(one, 'target', 'excuse'));
 
@@ -53,7 +55,7 @@ const ACTS = {
     what: (d) => `Target ${d.target} will stop waiting for ${d.party}. If all other regions are ready, the migration can start immediately. ` +
       `${d.party} will then have nothing to apply.`,
     fields: (d) => [
-      regionOf(known.target, d.party).excuseWarning ? h('p', {class: 'note', 'data-tone': 'bad', 'data-warning': true}, regionOf(known.target, d.party).excuseWarning) : null,
+      excuseWarning(known.target, d.party) ? h('p', {class: 'note', 'data-tone': 'bad', 'data-warning': true}, excuseWarning(known.target, d.party)) : null,
       h('label', null, 'Duration', h('select', {name: 'for'}, [['1800s', '30 minutes'], ['7200s', '2 hours'], ['28800s', '8 hours'], ['86400s', '1 day']]
         .map(([value, text]) => h('option', {value, selected: value === '7200s'}, text)))),
     ],

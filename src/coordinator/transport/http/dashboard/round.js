@@ -106,7 +106,8 @@ function partiesSection(round, target) {
 
   const mayExcuse = (name) => (cause.next || []).some((next) => beginsWith(next, 'target', 'excuse', target.name, name));
 
-  const absent = new Set([...(round.missing || []), ...(cause.missing || [])]);
+  const departed = cause.departed || [];
+  const absent = new Set([...(round.missing || []), ...(cause.missing || []), ...departed]);
   const timedOut = state(round.state).key === 'EXPIRED' ? cause.here || [] : [];
   for (const name of timedOut) absent.delete(name);
   for (const [name, m] of members) if (['LAPSED', 'LEFT'].includes(standing(m)) && (!over || absent.has(name))) absent.add(name);
@@ -122,10 +123,10 @@ function partiesSection(round, target) {
       continue;
     }
     tiles.push(party(name, over ? 'neutral' : urgent ? 'bad' : 'wait', [
-      h('b', null, word),
+      h('b', null, departed.includes(name) ? 'stopped waiting' : word),
       m && !byVotes ? [GONE[standing(m)], m.host].filter(Boolean).join(' · ') : '',
       visit ? `ran ${ago(visit.at)} with nothing to apply${visit.lastStep ? ` (last migration ${visit.lastStep})` : ''}` : '',
-    ], {absent: true, action: !gathers || offered ? null : excuseButton(target, name)}));
+    ], {absent: true, action: !gathers || offered || departed.includes(name) ? null : excuseButton(target, name)}));
   }
   const unnamed = !gathers ? 0 : Math.max(0, want - present - absent.size);
   if (unnamed) tiles.push(party(plural(unnamed, 'more region', 'more regions'), 'neutral', [h('b', null, 'missing'), 'name unknown'], {absent: true}));
