@@ -142,8 +142,9 @@ db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   }
   auto prepared = ledger_.prepare(here);
   if (prepared) return prepared;
-  // After a lock timeout, or if another process has just created the object, check again.
   if (prepared.error().kind == db::SqlError::Kind::kLockTimeout) return false;
+  // A daemon whose store is this database creates the same schema at its first start, without taking our lock.
+  if (version == 0 && (prepared.error().state == "42P06" || prepared.error().state == "23505")) return false;
   // A read-only role can still vote. Its snapshots treat the database as a copy.
   if (copied && (prepared.error().kind == db::SqlError::Kind::kPermissionDenied ||
                  prepared.error().kind == db::SqlError::Kind::kReadOnly)) {

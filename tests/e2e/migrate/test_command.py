@@ -18,6 +18,16 @@ EMAIL = "ALTER TABLE users ADD COLUMN email text;"
 
 
 class Together(CliTest):
+    def test_the_first_run_beside_a_daemon_that_creates_its_store_in_that_database(self) -> None:
+        site = self.site(True, m0001_users=USERS)
+        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as daemon:
+            daemon.execute("BEGIN; CREATE SCHEMA syzygy")
+            run = site.start(*site.migrate("eu-west", "--lock-timeout", "1m", quorum=1), name="eu-west")
+            blocked = "SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))"
+            wait_until("the run creates that schema too", lambda: daemon.execute(blocked).rowcount)
+            daemon.execute("COMMIT")
+        self.assertEqual(run.wait(), 0, site.said())
+
     def stages(self, postgres: bool) -> None:
         site = self.site(postgres, m0001_users=USERS)
         self.assertEqual(site.alone("--pre-deploy").code, 0)
