@@ -7,15 +7,6 @@ from pathlib import Path
 from tests.e2e.support.processes import free_port
 from tests.package.system import ROOT, PackageTest, System
 
-# The reader watches until the round has succeeded, and then presses Ctrl-C. Job 1 is the daemon; the others are the three clusters.
-WATCH = """\
-clusters=$(jobs -p | tail -n +2)
-env --default-signal=INT {command} >../watched &
-for cluster in $clusters; do wait $cluster; done
-timeout 60 sh -c 'until grep -qi succeeded ../watched; do sleep 0.1; done'
-kill -INT $!
-wait $! || [ $? = 130 ]"""
-
 
 def code_block(page: str, containing: str) -> str:
     """The only fenced block of the page that contains this text."""
@@ -43,12 +34,9 @@ class ReadmeTest(PackageTest):
         self.assertIn("created migrations/0001_create_users.sql", output)
         self.assertIn("syzygy: 1 applied", output)
 
-        pipelines = code_block("README.md", "--quorum 3")
-        pipelines = re.sub(r"^(.* --watch) .*", lambda line: WATCH.format(command=line[1]), pipelines, flags=re.MULTILINE)
-        output = run(pipelines + "kill %1; wait %1")
+        output = run(code_block("README.md", "--quorum 3") + "wait")
         self.assertEqual(output.count("applied 0001_users"), 1, output)
         self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
-        self.assertEqual(output.count("up    0001 "), 1, output)
 
         schema = code_block("docs/recipes.md", "-- migrations/0001_shop.sql")
         drop = code_block("docs/recipes.md", "-- migrations/0002_fax.sql")

@@ -1,10 +1,12 @@
 """Runs the examples of the README and the guide, and the manual's examples that need no PostgreSQL."""
 
+import re
 import sqlite3
 import unittest
+from collections import Counter
 from contextlib import closing
 
-from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
+from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections, stable_lines
 from ..support.postgres import Postgres
 from ..support.processes import free_port
 
@@ -15,17 +17,16 @@ class Examples(ExampleTest):
         self.assertEqual({file.name for file in migrations.iterdir()}, {"0001_users.sql", "0002_full_name.sql", "0002_full_name.steps"})
         self.assertEqual((migrations / "0002_full_name.sql").read_text(), "ALTER TABLE users RENAME COLUMN name TO full_name;\n")
 
-    def test_the_readme_migrates_once(self):
-        (example,) = [block.content for block in code_blocks(page("README.md")) if "--quorum 3" in block.content]
-        self.assertIn("--watch", example)
-        # The reader watches until the three regions have finished. Job 1 is the daemon.
-        watch = "for job in $(jobs -p | tail -n +2); do wait $job; done"
-        script = "\n".join(watch if "--watch" in line else line for line in example.splitlines())
-        here = self.follow([Block("sh", f"{{\n{script}\n}} > log 2>&1\nkill %1\n")])
-        output = (here / "log").read_text()
-        self.assertEqual(output.count("applied 0001_users"), 1, output)
-        self.assertEqual(output.count("syzygy: 1 applied"), 3, output)
-        self.assertEqual(output.count("up    0001 "), 1, output)
+    def test_the_readme_opens_with_three_regions_that_migrate_once(self):
+        example, output = code_blocks(sections(page("README.md"))[""])
+        here = self.follow([example])
+
+        def lines(text):
+            """The regions arrive and finish in any order, and may all be there before the first says so."""
+            return Counter(line for line in stable_lines(re.sub(r"\b(eu|us|ap)\b", "REGION", text)) if " here: " not in line)
+
+        printed = lines((here.parent / "output-0").read_text())
+        self.assertEqual({line: printed[line] for line in lines(output.content)}, lines(output.content), printed)
 
     def test_a_tool_for_mysql_runs_once_with_its_own_url(self):
         (example,) = code_blocks(sections(page("docs/comparison.md"))["MySQL"])

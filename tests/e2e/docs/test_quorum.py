@@ -1,0 +1,90 @@
+"""Runs docs/quorum.md in three regions, on PostgreSQL and with each shared store."""
+
+import unittest
+
+from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
+from ..support.postgres import Postgres
+from ..support.redis import Redis
+
+FIRST_RELEASE = """\
+mkdir migrations && echo 'CREATE TABLE users (id int, email text);' > migrations/0001_users.sql
+export SYZYGY_REGION=eu SYZYGY_RELEASE=v1
+syzygy migrate --quorum 1
+"""
+FUNCTIONS = """\
+has_email() { psql "$DATABASE_URL" -c 'SELECT email FROM users' > /dev/null 2>&1; }
+until_status() { until syzygy status | grep -q "$1"; do sleep 0.1; done; }
+finish() { for job in "${pipelines[@]}"; do wait $job; done; pipelines=(); }
+"""
+
+
+def examples(title):
+    return [as_command(block) for block in code_blocks(sections(page("docs/quorum.md"))[title])]
+
+
+def sh(*scripts):
+    return Block("sh", "".join(scripts))
+
+
+def started_in(regions, block):
+    return f"for region in {regions}; do (export SYZYGY_REGION=$region; {block.content}) & pipelines+=($!); done\n"
+
+
+class Quorum(ExampleTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.postgres = Postgres()
+        cls.addClassCleanup(cls.postgres.close)
+
+    def setUp(self):
+        self.database = self._testMethodName
+        self.postgres.create_database(self.database)
+        self.url = self.postgres.url_of(self.database)
+        (self.daemon,) = examples("Start the daemon")
+        self.settings, phone, email, pre_deploy, added, self.post_deploy, self.dropped = examples("Migrate before and after the deployment")
+        self.before_deployment = [phone, email, sh("export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"), added]
+
+    def follow_with(self, store, *blocks):
+        start = [self.daemon, self.settings, sh(FUNCTIONS, FIRST_RELEASE)]
+        self.follow([*start, *blocks, sh("kill %1\n")], STORE_URL=store, DATABASE_URL=self.url)
+
+    def columns(self):
+        with self.postgres.connect(self.database) as connection:
+            return [column.name for column in connection.execute("TABLE users").description]
+
+    def test_the_drop_waits_for_the_last_region_and_the_last_old_instance(self):
+        (sidecar,) = examples("Wait for old instances with the sidecar")
+        status, waiting = examples("Poll the status")
+        instances = f"""\
+for region in eu us ap; do
+  mkdir $region && cd $region && cp ../syzygy.toml .
+  sleep 600 & echo $! > app.pid
+  SYZYGY_REGION=$region {sidecar.content}  until [ -e app.ready ]; do sleep 0.1; done
+  cd ..
+done
+"""
+        self.follow_with(
+            self.url,
+            sh(instances),
+            *self.before_deployment,
+            sh("kill $(cat eu/app.pid us/app.pid)\n", started_in("eu us", self.post_deploy), "until_status 'Waiting for ap[.]'\n"),
+            status,
+            waiting,
+            sh(started_in("ap", self.post_deploy), "until_status 'release gate'\nhas_email\nkill $(cat ap/app.pid)\nfinish\n"),
+            self.dropped,
+        )
+        self.assertEqual(self.columns(), ["id", "phone"])
+
+    def test_nothing_is_applied_without_agreement(self):
+        redis = Redis()
+        self.addCleanup(redis.close)
+        alone, exit_81 = examples("Exit 81: a region has not arrived")
+        differing, exit_82 = examples("Exit 82: the regions disagree")
+        other_text = "mkdir other && cp -r migrations syzygy.toml other && echo 'DROP TABLE users;' > other/migrations/0003_email.sql\n"
+        waits = sh(other_text, started_in("us", sh("cd other; exec ", self.post_deploy.content)), "until_status '1 of 3'\n")
+        self.follow_with(redis.url, *self.before_deployment, alone, exit_81, waits, differing, exit_82, sh("kill ${pipelines[0]}\n"))
+        self.assertEqual(self.columns(), ["id", "email", "phone"])
+
+
+if __name__ == "__main__":
+    unittest.main()
