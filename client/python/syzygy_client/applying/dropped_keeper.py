@@ -1,4 +1,17 @@
-"""The copies of one ``migrate`` command: which migrations get them, what the command says about them, and their expiry."""
+"""The copies of one ``migrate`` command: which migrations get them, what the command says about them, and their expiry.
+
+Follow one copy through the methods of :class:`Keeper`. Release v2 removes the field order.note, with SYZYGY_KEEP_DROPPED set.
+
+1. Taking it. After ``--pre-deploy``, `warn_about_pending` says if the copy would be too large. The post-deploy run copies the column just
+   before its drop: `copies_of` serves a fenced run, `unfenced` any other, and `dropping_kept` a package's column that was kept for old code.
+2. Pointing to it. A revert adds the column again, empty, so `mention_restores` prints the restore command. If v1 is deployed again instead,
+   `hints_for_lacking` adds that command to its refusal. `advise_on_revert` and `advise_after_revert` explain the daemon's pause.
+3. Taking the removal back. Release v3 has the field again. `note_take_back` marks the copy as awaited, `require_restores` stops the
+   deployment until it is restored or waived, and `mention_created` warns about a column that has no copy.
+4. Removing it. `remove_expired` runs at the end of each command. It spares awaited copies, and all copies while the gate is paused.
+
+Only taking a copy and step 3 can stop a command. The rest reports on work that has committed, so its errors are warnings or are ignored.
+"""
 
 import shlex
 from contextlib import nullcontext, suppress
@@ -67,6 +80,7 @@ class Keeper:
         """None if the migration runs without copies. `is_early`: it runs as pre-deploy, while old code may be running."""
         if not self._keeps:
             return None
+        # Decided once: after the first migration of an empty database, its history no longer shows that there is nothing to lose.
         if self._is_first_deployment is None:
             self._is_first_deployment = not (executor.loader.applied_migrations or application_tables(self._connection))
         if self._is_first_deployment:
@@ -78,6 +92,7 @@ class Keeper:
             return None
 
         def refuse_undeclared(objects: List[str]) -> None:
+            # A RunPython that turns out to drop a table before the deployment breaks old code, unless its author has chosen that stage.
             if is_early and not backward and not _has_chosen_stage(executor.loader, self._connection, migration):
                 raise problems.undeclared(migration, objects)
 
@@ -308,6 +323,7 @@ class Keeper:
         return self._is_used and self._is_supported and self._store.exists()
 
     def _forecast(self, executor: Any, migration: Any, backward: bool, state: ProjectState) -> Forecast:
+        """What the migration is expected to drop. A class with its own apply() may drop more than its operations show."""
         if not isinstance(migration, Online):
             operations = migration.operations if backward else operations_as_run(executor, migration)
             forecast = forecast_operations(migration.app_label, operations, backward, state, self._connection)
@@ -315,11 +331,12 @@ class Keeper:
             return forecast._replace(may_hide=True) if has_own_methods else forecast
         if not backward:  # it asks for the copies of each step itself
             return Forecast([], False)
-        if migration.is_halfway(self._connection):
+        if migration.is_halfway(self._connection):  # the revert undoes the steps that have run, such as the new column of a rename
             return forecast_sql(";\n".join(step.down or "" for step in reversed(load(migration).steps) if not step.deferred))
         return forecast_operations(migration.app_label, migration.operations, True, state, self._connection)._replace(may_hide=True)
 
     def _pending_losses(self, executor: MigrationExecutor) -> Iterator[Tuple[Any, List[Loss]]]:
+        """What each pending migration will drop. One reader sees them all, so that it can follow a table that an earlier one renames."""
         reader = Reader()
         pending = [migration for migration, backward in executor.migration_plan(executor.loader.graph.leaf_nodes()) if not backward]
         state = executor._create_project_state(with_applied_migrations=True) if pending else None
@@ -348,7 +365,7 @@ class Keeper:
 
 
 def _is_copy_of(copy: str, name: str) -> bool:
-    """A copy's name may also have a schema, or a column of the table `name`."""
+    """A copy's name may also have a schema, or a column of the table `name`: "sales.shop_order.note" is a copy of "shop_order"."""
     return f".{name}." in f".{copy}."
 
 

@@ -193,23 +193,45 @@ def _behind_post_deploy(inference: Inference, keys: Set[Key]) -> Iterator[checks
 
 
 def _losing_data(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
-    """Only a database that has the app tells which migrations ship together. Without one, this warns, because they may have shipped."""
+    """Reports the open questions of :mod:`.losses` about the project's own migrations.
+
+    Most of them depend on which migrations ship together: a RunPython that copies order.price and the RemoveField of that column lose
+    writes in one release, and are safe in two. Only a database that has the app can tell, so there are two kinds of report.
+    """
     own = {key for key in keys if not is_third_party(key[0])}
+    recent = own & _latest_of_each_app(inference)
+    # Every management command runs this check, so it connects only if a recent migration could raise a question.
+    may_ask = recent & history_of(inference).questionable or unanswered(inference, of_each_fill(inference, recent))
+    applied = applied_in(inference.connection) if may_ask else set()
+    if applied:
+        yield from _losses_of_unapplied(inference, own, applied)
+    apps_in_database = {app for app, _ in applied}
+    yield from _losses_without_database(inference, {key for key in recent if key[0] not in apps_in_database})
+
+
+def _latest_of_each_app(inference: Inference) -> Set[Key]:
     by_app: Dict[str, List[Key]] = {}
     for migration in inference.ordered:
         by_app.setdefault(migration.app_label, []).append((migration.app_label, migration.name))
-    recent = own.intersection(key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:])
-    may_ask = recent & history_of(inference).questionable or unanswered(inference, of_each_fill(inference, recent))
-    applied = applied_in(inference.connection) if may_ask else set()
-    in_use = {app for app, _ in applied}
-    for loss in losses(inference, set(inference.graph.nodes) - applied) if applied else ():
-        if loss.key in own:
-            is_error = loss.refuses and loss.rule != LATE_COPY  # that one only has to wait, so it must not stop other commands
-            level, name = (checks.Error, "syzygy_client.E106") if is_error else (checks.Warning, "syzygy_client.W107")
-            separator = "\n" if loss.advice else " "
-            hint = keeping_values(inference, {loss.key}) or f"{loss.hint()}{separator}On a development database, run migrate."
-            yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), name)
-    for loss in unanswered(inference, of_unknown_releases(inference, {key for key in recent if key[0] not in in_use})):
+    return {key for keys in by_app.values() for key in keys[-RECENT_MIGRATIONS:]}
+
+
+def _losses_of_unapplied(inference: Inference, own: Set[Key], applied: Set[Key]) -> Iterator[checks.CheckMessage]:
+    """Takes everything that the database lacks as one release, as ``migrate --pre-deploy`` does. What that would refuse is an error."""
+    for loss in losses(inference, set(inference.graph.nodes) - applied):
+        if loss.key not in own:
+            continue
+        # A removal behind an earlier release's pending copy only has to wait for it. An error would stop every other command meanwhile.
+        is_error = loss.refuses and loss.rule != LATE_COPY
+        level, name = (checks.Error, "syzygy_client.E106") if is_error else (checks.Warning, "syzygy_client.W107")
+        separator = "\n" if loss.advice else " "  # such advice can end with a line of code
+        hint = keeping_values(inference, {loss.key}) or f"{loss.hint()}{separator}On a development database, run migrate."
+        yield level(f"This migration {loss.summary()}.", hint, ".".join(loss.key), name)
+
+
+def _losses_without_database(inference: Inference, keys: Set[Key]) -> Iterator[checks.CheckMessage]:
+    """For an empty or unreachable database, as in CI. These are only warnings, because the migrations may have shipped long ago."""
+    for loss in unanswered(inference, of_unknown_releases(inference, keys)):
         hint = f'{loss.hint()} Once every database has applied it, set {AFTER}["{loss.key[0]}"] = "{loss.key[1].partition("_")[0]}".'
         message = (
             f"This migration loses data if old code is running: it {loss.why}." if loss.is_evident else f"This migration {loss.summary()}."
