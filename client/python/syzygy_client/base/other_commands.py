@@ -122,18 +122,20 @@ def check_hidden_commands(**_: Any) -> List[checks.CheckMessage]:
                 id="syzygy_client.W003",
             )
         )
-    for name in ("migrate", "makemigrations"):
-        for app in _hidden(name):
-            if app not in _BUILT_ON and not _is_included(app, name):
-                found.append(
-                    checks.Warning(
-                        f'The {name} command of "{app}" is hidden by that of "{APP}", and does not run.',
-                        hint=f'List "{app}" before "{APP}" in INSTALLED_APPS, and derive its command from '
-                        f"{APP}.management.commands.{name}.Command.",
-                        id="syzygy_client.W004",
-                    )
-                )
-    return found
+    return found + hidden_commands("migrate")
+
+
+def hidden_commands(name: str) -> List[checks.CheckMessage]:
+    """It imports the other apps' commands, and a makemigrations module may patch Django. So only that command asks about its own name."""
+    return [
+        checks.Warning(
+            f'The {name} command of "{app}" is hidden by that of "{APP}", and does not run.',
+            hint=f'List "{app}" before "{APP}" in INSTALLED_APPS, and derive its command from {APP}.management.commands.{name}.Command.',
+            id="syzygy_client.W004",
+        )
+        for app in _hidden(name)
+        if app not in _BUILT_ON and not _is_included(app, name)
+    ]
 
 
 def _is_included(app: str, name: str) -> bool:

@@ -66,6 +66,9 @@ class Command(base.Command, SplitsMigrations):
     def check(self, *args: Any, **named: Any) -> None:
         with without_verdicts():
             super().check(*args, **named)
+        for warning in other_commands.hidden_commands("makemigrations"):
+            if not warning.is_silenced():
+                self.stderr.write(str(warning))
 
     def handle(self, *args: Any, **options: Any) -> None:
         self.lint = options if options["lint"] or getattr(settings, "MIGRATION_LINTER_OVERRIDE_MAKEMIGRATIONS", False) else None
