@@ -9,6 +9,10 @@ from .staged import STAGES, StagedTest
 ORDER = "from django.db.models import *\nclass Order(Model): note = TextField(null=True)\n"
 KEPT = "SELECT conrelid::regclass::text FROM pg_constraint WHERE conname LIKE 'syzygy_on_delete%' ORDER BY 1"
 WARNING = "warning: old code cannot delete a row of shop_order that "
+LOGS_STATEMENTS = """
+LOGGING = {"version": 1, "handlers": {"all": {"class": "logging.StreamHandler"}}}
+LOGGING["loggers"] = {"django.db.backends.schema": {"handlers": ["all"], "level": "DEBUG"}}
+"""
 
 
 class DeleteTest(StagedTest):
@@ -43,6 +47,20 @@ class DeleteTest(StagedTest):
         self.assertEqual([self.can_delete("shop_order", key) for key in (1, 2, 3)], [True, False, False])
         self.assertEqual(self.shop.query("SELECT (SELECT array_agg(id) FROM shop_line), order_id FROM shop_tag"), [([3], None)])
         self.manage("migrate")
+        self.assertEqual(self.shop.query(KEPT), [])
+
+    def test_ignore_gate_tries_the_keys_and_keeps_none(self) -> None:
+        self.develop("Line(Model): order = ForeignKey(Order, CASCADE)")
+        first = max(path.stem for path in Path(self.shop.scratch.path).glob("shop/migrations/0*.py"))
+        # With a kept key, the delete would cascade, and the line would be lost.
+        swap = "INSERT INTO shop_order VALUES (1); INSERT INTO shop_line VALUES (1, 1); DELETE FROM shop_order; INSERT INTO shop_order VALUES (1)"
+        self.shop.step("0009_swap", f'migrations.RunSQL("{swap}")', first, more='stage = "post_deploy"')
+        self.shop.write("settings.py", STAGES + LOGS_STATEMENTS)
+        self.assertIn("ADD CONSTRAINT syzygy_on_delete_", self.manage("migrate", "shop", first, "--ignore-gate"))
+        self.assertEqual(self.shop.query(KEPT), [])
+        self.manage("migrate", "shop", "--ignore-gate")
+        self.assertEqual(self.shop.query("SELECT id FROM shop_line"), [(1,)])
+        self.assertEqual(self.shop.query("SELECT count(*) FROM pg_constraint WHERE contype = 'f' AND conname LIKE 'shop_line%'"), [(1,)])
         self.assertEqual(self.shop.query(KEPT), [])
 
     def test_a_cascade_continues_along_older_relations_and_outlasts_a_rollback(self) -> None:

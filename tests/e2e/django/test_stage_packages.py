@@ -43,6 +43,14 @@ class PackageTest(StagedTest):
         self.assertEqual(self.shop.query(DEFAULTS), [("note",)])
         self.assertEqual(self.shop.query("SELECT to_regclass('syzygy_kept_defaults')"), [(None,)])
 
+    def test_ignore_gate_keeps_no_default_and_no_column_even_for_one_app(self) -> None:
+        self.shop.step("0002_sealed", f"{REMOVE}, {SEALED}", "0001_initial")
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop": "pre_deploy"}\n')
+        self.assertNotIn("warning", self.manage("migrate", "shop", "--ignore-gate"))
+        columns = "SELECT column_name, column_default FROM information_schema.columns WHERE table_name = 'shop_order' ORDER BY 1"
+        self.assertEqual(self.shop.query(columns), [("id", None), ("sealed", None)])
+        self.assertEqual(self.shop.query("SELECT to_regclass('syzygy_kept_defaults')"), [(None,)])
+
     def test_a_column_that_is_filled_and_then_made_not_null(self) -> None:
         nullable = 'migrations.AddField("Order", "sealed", models.IntegerField(null=True))'
         self.shop.step("0002_sealed", f"{nullable}, {FILL}, {SEALED.replace('Add', 'Alter')}", "0001_initial")

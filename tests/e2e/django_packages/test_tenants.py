@@ -275,6 +275,13 @@ class WithoutDaemonTest(DeployedCase):
         self.manage("syzygylint", "--unapplied")
         self.manage("migrate")
 
+    def test_sql_that_would_leave_a_tenant_stops_the_release_before_its_first_migration(self):
+        self.add_migration("phone", 'migrations.RunSQL("ALTER TABLE shop_order ADD phone text")', stage="pre_deploy")
+        function = "CREATE FUNCTION one() RETURNS int LANGUAGE sql SET search_path = public AS 'SELECT 1'"
+        self.add_migration("path", f'migrations.RunSQL("{function}", "")', stage="post_deploy")
+        self.assertIn("shop.0003_path was not applied", self.manage("migrate", "--pre-deploy", code=65))
+        self.assertEqual(self.having("phone"), set())
+
     def test_the_other_commands_see_the_tenants(self):
         self.add_migration("index", 'migrations.RunSQL("CREATE INDEX by_fax ON shop_order (fax)")', atomic=False, stage="pre_deploy")
         self.assertIn("create-index", self.manage("syzygylint", "shop.0002", "--warnings-as-errors", code=1))

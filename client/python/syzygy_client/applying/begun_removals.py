@@ -7,9 +7,10 @@ tells them apart, so that a retry or another region is not refused halfway. A la
 from typing import AbstractSet, Any, Set
 
 from ..analysis.stage.config import Key
+from ..database.own_tables import BEGUN_REMOVALS, COLUMNS, require_unpublished
 from ..database.table_access import may_read, require_read
 
-TABLE = "syzygy_begun_removals"
+TABLE = BEGUN_REMOVALS
 
 
 def begun_removals(connection: Any) -> Set[Key]:
@@ -30,7 +31,8 @@ def record_removals(connection: Any, keys: AbstractSet[Key]) -> None:
     known = begun_removals(connection)
     with connection.cursor() as cursor:
         if keys - known:
-            cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} (app varchar(255) NOT NULL, name varchar(255) NOT NULL)")
+            require_unpublished(connection, TABLE)
+            cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} ({COLUMNS[TABLE]})")
             cursor.executemany(f"INSERT INTO {TABLE} VALUES (%s, %s)", sorted(keys - known))
         elif known and not keys:
             cursor.execute(f"DROP TABLE IF EXISTS {TABLE}")

@@ -43,12 +43,14 @@ from .executor import DjangoPlan, Planned, files_of, names_of, plan_of, planning
 from .large_tables import warning_about_large_tables
 from .observed.observer import Observer
 from .observed.rehearsal import refuse_copy
-from .old_code.keeping import drop_kept, keeping
+from .old_code.keeping import drop_kept, keeping, trying_to_keep
 from .old_code.removed_columns import restoring_removals
 from .online_steps import with_online_steps
 from .pre_deploy import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
+from .published_tables import sparing_subscribers
 from .recovery import interruption_text
 from .row_loops import with_row_loops
+from .run_mode import RunMode
 from .tenant_failures import TenantsFailed
 
 STAGED = apps.is_installed("syzygy")
@@ -57,7 +59,6 @@ if STAGED:
     from syzygy.management.commands.migrate import PreDeployMigrationExecutor
 
 CLIENT_VERSION = f"syzygy-client {__version__}, Django {django.get_version()}"
-LOOKS_ONLY = ("plan", "check_unapplied", "prune")  # options that apply no migration
 CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
 VOTE_DEFAULT = "7d"
 VOTE_MAX = 365 * 86400.0
@@ -102,9 +103,10 @@ def watching(
 
     Each feature derives an executor from the previous one. The lists below begin with the outermost class, which sees a migration first.
 
-    - This function stacks Watching, Refusing, Protecting, Restoring, WithRowLoops, WithConcurrentIndexes, WithOnlineSteps and Skipping.
+    - This function stacks Watching, Refusing, Protecting, Restoring, SparingSubscribers, WithRowLoops, WithConcurrentIndexes,
+      WithOnlineSteps and Skipping.
     - While old code may run, ``keeping()`` stacks KeepingRemovedColumns, KeepingDeleteActions and KeepingDefaults. With ``--pre-deploy``,
-      PreDeployExecutor is directly outside them.
+      PreDeployExecutor is directly outside them. With ``--ignore-gate``, :func:`trying` takes their place.
 
     The callers combine those two stacks in one of two orders:
 
@@ -121,14 +123,24 @@ def watching(
     def warn(text: str) -> None:
         command.stderr.write(f"syzygy: warning: {text}")
 
-    verifies = not (options.get("fake") or options.get("wait"))
-    only_reads = any(options.get(name) for name in ("wait", *LOOKS_ONLY))
-    base = skipping_finished(base, only_reads)
-    base = with_online_steps(base, verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn, only_reads=only_reads)
-    if options.get("fake") or options.get("wait") or options.get("check_unapplied"):
+    mode = RunMode.of(options)
+    verifies = not (mode.fakes or mode.waits)
+    base = skipping_finished(base, mode.only_reads)
+    base = with_online_steps(base, verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn, only_reads=mode.only_reads)
+    if not verifies or mode.checks:
         return base
-    base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options), only_reads)
+    base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options), mode.only_reads)
+    if mode.runs_operations:
+        base = sparing_subscribers(base)
     return warning_about_large_tables(refusing_backfills(protecting_rows(restoring_removals(base))), warn)
+
+
+def trying(base: Type[MigrationExecutor], command: BaseCommand, options: Mapping[str, Any]) -> Type[MigrationExecutor]:
+    """With ``--ignore-gate``, adds the operations that a deployment would add for old code. See :mod:`.old_code.trial`."""
+    mode, can_roll_back = RunMode.of(options), connections[options["database"]].vendor == "postgresql"
+    if STAGED or is_pre_deploy(options) or not (mode.ignores_gate and mode.runs_operations and can_roll_back):
+        return base
+    return trying_to_keep(base, lambda text: command.stderr.write(f"syzygy: warning: {text}"))
 
 
 class Migrate:
@@ -143,10 +155,13 @@ class Migrate:
         self.executor: Type[MigrationExecutor] = django_migrate.MigrationExecutor  # another app's command may have replaced it
         self.executor = watching(PreDeployMigrationExecutor if STAGED and self.pre_deploy else self.executor, command, options)
         if self.pre_deploy and not STAGED:
-            warn = None if options.get("wait") else self.warn  # the process that applies the release judges it
-            self.executor = pre_deploy_executor(self.executor, warn, self.lacked)
+            mode = RunMode.of(options)
+            warn = None if mode.waits else self.warn  # the process that applies the release judges it
+            self.executor = pre_deploy_executor(self.executor, warn, self.lacked, mode.only_reads)
         elif self.guards_old_code() and not STAGED:
             self.executor = keeping(self.executor, self.warn)
+        else:
+            self.executor = trying(self.executor, command, options)
         self.keeper = Keeper(command, options, rounds, is_used=True)
         self.observer: Observer = options["observer"]
         self.fleet: Any = options.get("fleet")  # with django-tenants, a tenants.fleet.Fleet

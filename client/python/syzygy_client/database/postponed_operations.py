@@ -10,9 +10,10 @@ from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
 from ..analysis.stage.config import Key
+from .own_tables import COLUMNS, POSTPONED_OPERATIONS, require_unpublished
 from .table_access import may_read, require_read
 
-TABLE = "syzygy_postponed_operations"
+TABLE = POSTPONED_OPERATIONS
 
 
 def postponed(connection: Any) -> Set[Key]:
@@ -30,7 +31,8 @@ def set_postponed(connection: Any, key: Key, is_postponed: bool) -> None:
         return
     with connection.cursor() as cursor:
         if is_postponed:
-            cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} (app varchar(255), name varchar(255), PRIMARY KEY (app, name))")
+            require_unpublished(connection, TABLE)
+            cursor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} ({COLUMNS[TABLE]})")
             cursor.execute(f"INSERT INTO {TABLE} VALUES (%s, %s)", key)
         else:
             cursor.execute(f"DELETE FROM {TABLE} WHERE app = %s AND name = %s", key)

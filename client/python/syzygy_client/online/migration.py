@@ -69,7 +69,7 @@ class Online(migrations.Migration):
             position.move(position.read(), None)
             super().unapply(project_state, schema_editor)
             if self.finishes and not self.is_reverted_with_finished and self.finished()._is_routed_to(project_state, connection):
-                _run_deferred_sql(schema_editor)
+                run_deferred_sql(schema_editor)
                 earlier = Runner(self.finished(), connection)
                 if earlier.can_undo(earlier.file.immediate):  # both releases work again
                     earlier.undo(earlier.file.immediate)
@@ -115,7 +115,7 @@ class Online(migrations.Migration):
         fills = any(
             isinstance(one, (migrations.AddField, migrations.AlterField)) and unique_default_sql(one.field) for one in self.operations
         )
-        is_rewritten = [one for one in self.operations if not _is_appended(one)] != list(type(self).operations)
+        is_rewritten = [one for one in self.operations if not is_appended(one)] != list(type(self).operations)
         is_useful = not self.finishes_itself if self.finished_by else fills or not (self.is_first_deployment or is_rewritten)
         can_run = connection.get_autocommit() or self.serves_both_releases
         return bool(self.steps and is_useful and can_run) and self._is_routed_to(state, connection)
@@ -143,13 +143,13 @@ class Online(migrations.Migration):
 
     def _apply_appended(self, state: ProjectState, editor: Any) -> ProjectState:
         self.mutate_state(state, preserve=False)
-        for operation in filter(_is_appended, self.operations):
+        for operation in filter(is_appended, self.operations):
             with _in_transaction(editor):
                 operation.database_forwards(self.app_label, editor, state, state)
         return state
 
 
-def _is_appended(operation: Any) -> bool:
+def is_appended(operation: Any) -> bool:
     """Whether ``migrate`` has added it to keep both releases working. Such an operation can be repeated, and does not change the state."""
     return bool(getattr(operation, "follows_online_steps", False))
 
@@ -161,10 +161,10 @@ def _in_transaction(editor: Any) -> Iterator[None]:
         return
     with transaction.atomic(using=editor.connection.alias):
         yield
-        _run_deferred_sql(editor)
+        run_deferred_sql(editor)
 
 
-def _run_deferred_sql(editor: Any) -> None:
+def run_deferred_sql(editor: Any) -> None:
     while editor.deferred_sql:
         editor.execute(editor.deferred_sql.pop(0), None)
 

@@ -6,10 +6,11 @@ without a row is therefore complete, whether it ran as steps or as written. The 
 
 from typing import Any, Dict, NamedTuple, Optional, Tuple
 
+from ..database.own_tables import COLUMNS, STEPS, require_unpublished
 from ..database.table_access import may_read, require_read
 from ..errors import SyzygyError
 
-TABLE = "syzygy_steps"
+TABLE = STEPS
 ALL_DONE = 2**31 - 1  # the migration ran as written
 
 
@@ -54,13 +55,13 @@ class Position:
 
     def move(self, before: Optional[Reached], after: Optional[Reached]) -> None:
         """Requires a transaction, and locks the row until its end. Raises if another process has moved it."""
-        columns = "app text, name text, checksum text NOT NULL, done integer NOT NULL, begun boolean NOT NULL, PRIMARY KEY (app, name)"
         row = "WHERE (app, name, checksum, done, begun) = (%s, %s, %s, %s, %s)"
         with self._connection.cursor() as cursor:
             if before is None:
                 if after is None:
                     return
-                cursor.execute(f"CREATE TABLE IF NOT EXISTS {self._table} ({columns})", [])
+                require_unpublished(self._connection, TABLE)
+                cursor.execute(f"CREATE TABLE IF NOT EXISTS {self._table} ({COLUMNS[TABLE]})", [])
                 cursor.execute(f"INSERT INTO {self._table} VALUES (%s, %s, %s, %s, %s) ON CONFLICT DO NOTHING", [*self._key, *after])
             elif after is None:
                 cursor.execute(f"DELETE FROM {self._table} {row}", [*self._key, *before])

@@ -7,7 +7,8 @@ from typing import Any, Dict, Iterator, List, Set
 from django.db.migrations.state import ProjectState
 
 from ..applying.executor import LeadStep
-from ..applying.migrating import LOOKS_ONLY, is_pre_deploy, voting
+from ..applying.migrating import is_pre_deploy, voting
+from ..applying.run_mode import RunMode
 from ..applying.tenant_failures import counted, named
 from ..base.patching import replaced
 from ..daemon.round_rules import EXIT_GATE, EXIT_NO_QUORUM, EXIT_PLAN
@@ -92,18 +93,18 @@ class Fleet:
     def conclude(self) -> None:
         """Does for the tenants what the command has last done for the lead."""
         options = self._options
-        looks_only = any(options.get(name) for name in LOOKS_ONLY)
+        mode = RunMode.of(options)
         if is_guarded(self._connection):
             return
-        if looks_only or options["wait"]:  # one restored tenant must not keep all instances from starting
+        if mode.only_reads:  # one restored tenant must not keep all instances from starting
             tenants = list_tenants(self._connection, may_be_early=True)
             if behind := self._sweeper.behind(tenants, self._lead.goal()):
                 self._lead.warn_once(f"behind the public schema: {named(list(map(str, behind)))}. The next migrate catches them up")
-            if options["check_unapplied"] and not self._may_stay_behind(behind):
+            if mode.checks and not self._may_stay_behind(behind):
                 sys.exit(1)
-        if not looks_only:
+        if not mode.looks_only:
             self.leftovers.require_restores(is_pre_deploy(options))
-        if not (looks_only or options["wait"]):
+        if not mode.only_reads:
             if is_pre_deploy(options):
                 self.leftovers.warn_about_pending()
             if options["migration_name"]:

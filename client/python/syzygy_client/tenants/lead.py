@@ -51,6 +51,7 @@ class Lead:
         self.files, self.notes = Files(), Notes(self.db)
         self.applier = Applier()
         self.stages: Dict[str, str] = {}  # by step
+        self.has_checked_boundary = False  # of the pending migrations
         self._warned: Set[str] = set()
 
     def names(self, step: str) -> Any:

@@ -66,14 +66,20 @@ class Passage:
         return list_tenants(self._lead.connection, may_be_early=True)
 
     def _check_boundary(self) -> None:
-        """A first deployment replays migrations that a later one may repair, and those of an installed package cannot be edited."""
-        migration = self._migration
-        crossing = None if self._lead.options["fake"] else silent_crossing(migration)
-        if crossing is None:
+        """Also covers the migrations after this one, so that a release is not refused halfway."""
+        loader = self._step.executor.loader
+        if self._lead.options["fake"] or self._lead.has_checked_boundary:
             return
-        if is_third_party(migration.app_label) or not self._step.executor.loader.applied_migrations:
-            return self._lead.warn_once(f"{migration}: {crossing.problem}. Unless a later migration corrects that, write one")
-        raise RoundEnded(f"{migration} was not applied: {crossing.problem}\nhint: {crossing.fix}.\nhint: {ACCEPTING}", EXIT_PLAN)
+        pending = (key for key in self._lead.requested.add if key not in loader.applied_migrations)
+        for migration in dict.fromkeys([self._migration, *filter(None, map(loader.graph.nodes.get, pending))]):
+            crossing = silent_crossing(migration)
+            if crossing is None:
+                continue
+            # A first deployment replays migrations that a later one may repair, and those of an installed package cannot be edited.
+            if loader.applied_migrations and not is_third_party(migration.app_label):
+                raise RoundEnded(f"{migration} was not applied: {crossing.problem}\nhint: {crossing.fix}.\nhint: {ACCEPTING}", EXIT_PLAN)
+            self._lead.warn_once(f"{migration}: {crossing.problem}. Unless a later migration corrects that, write one")
+        self._lead.has_checked_boundary = True
 
     def _note_keeping(self) -> None:
         executor = self._step.executor

@@ -12,8 +12,9 @@ from django.db import connections
 from django_tenants import utils
 from django_tenants.management.commands import SyncCommon
 
-from ..applying.migrating import LOOKS_ONLY, configured, is_pre_deploy
+from ..applying.migrating import configured, is_pre_deploy
 from ..applying.old_code import defaults
+from ..applying.run_mode import RunMode
 from ..base import other_commands
 from ..base.patching import replaced
 from ..base.tenants_backend import has_tenants
@@ -38,7 +39,7 @@ def is_led(connection: Any, options: Mapping[str, Any]) -> bool:
     """Whether the public schema leads. Otherwise django-tenants migrates as it does without this package."""
     if not has_tenants(connection):
         return False
-    if any(options.get(name) for name in LOOKS_ONLY):
+    if RunMode.of(options).looks_only:
         return is_pre_deploy(options) and not options.get("prune")
     if any(options.get(action.dest, action.default) != action.default for action in _our_actions()):
         return True

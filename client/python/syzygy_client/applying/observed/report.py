@@ -71,11 +71,13 @@ def rows_in_words(count: int) -> str:
 
 def count_lines(step: StepReport) -> Iterator[str]:
     changed = sorted((table for table in step.tables if table.counts()), key=lambda table: -table.updated - table.deleted)
+    # Outside a transaction, the server cannot tell the migration's rows from those of the application.
+    subject = f"{step.id}: meanwhile, all sessions together" if Caveat.OTHER_SESSIONS in step.caveats else f"{step.id}:"
     for table in changed[:TABLES_SHOWN_MAX]:
         *others, last = (f"{verb} {rows_in_words(count)}" for verb, count in table.counts())
-        yield f"{step.id}: {', '.join(others)}{' and ' * bool(others)}{last} of {printable(table.name)}"
+        yield f"{subject} {', '.join(others)}{' and ' * bool(others)}{last} of {printable(table.name)}"
     if more := len(changed[TABLES_SHOWN_MAX:]):
-        yield f"{step.id}: changed rows of {more} more table{'s' * (more != 1)}"
+        yield f"{subject} changed rows of {more} more table{'s' * (more != 1)}"
     yield from _caveat_lines([step])
 
 

@@ -5,41 +5,49 @@ and listed in a table that exists only while it has rows. A later ``migrate`` dr
 """
 
 import copy
-from typing import Any, Iterator, List, Sequence, Tuple, Type
+from typing import Any, Callable, Iterator, List, Sequence, Tuple, Type
 
 from django.db import migrations
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 
+from ...analysis.migration_sql import flat
 from ...analysis.stage.config import is_third_party
 from ...analysis.stage.fields import has_shareable_default, implicit_default, is_required
+from ...base.patching import replaced
 from ...database.column_defaults import drop_default, preserving_defaults, set_default
+from ...database.own_tables import COLUMNS, KEPT_DEFAULTS, require_unpublished
 from ...database.table_access import may_read, require_read
 from ...operations import DatabaseDefault
 
-TABLE = "syzygy_kept_defaults"
+TABLE = KEPT_DEFAULTS
 
 Column = Tuple[str, str]  # with its table
 
 
 def keeping_defaults(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
     class KeepingDefaults(base):
-        def migrate(self, *args: Any, **named: Any) -> ProjectState:
+        def migrate(self, targets: Any, plan: Any = None, *args: Any, **named: Any) -> ProjectState:
             self.old_state = self._create_project_state(with_applied_migrations=True)
+            forward = (migration for migration, backward in plan or () if not (backward or named.get("fake")))
+            if any(isinstance(one, _Keep) for migration in forward for _, one in flat(with_kept_defaults(migration, self.old_state))):
+                require_unpublished(self.connection, TABLE)
             with preserving_defaults(self.connection):
-                return super().migrate(*args, **named)
+                return super().migrate(targets, plan, *args, **named)
 
         def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
-            original = migration.operations
-            if is_third_party(migration.app_label) and not _prefers_steps(migration, self.old_state):
-                migration.operations = list(_with_keeping(migration.app_label, original, self.old_state))
-            try:
+            with replaced(migration, "operations", with_kept_defaults(migration, self.old_state)):
                 return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
-            finally:
-                migration.operations = original
 
     return KeepingDefaults
+
+
+def with_kept_defaults(migration: Any, old_state: ProjectState, wrap: Callable[[Any], Any] = lambda added: added) -> List[Any]:
+    """The migration's operations, and those that keep its defaults. Each of the latter is passed through `wrap`."""
+    if not is_third_party(migration.app_label) or _prefers_steps(migration, old_state):
+        return list(migration.operations)
+    return list(_with_keeping(migration.app_label, migration.operations, old_state, wrap))
 
 
 def kept_columns(connection: Any) -> List[Column]:
@@ -72,19 +80,19 @@ def drop_kept_defaults(connection: Any) -> None:
             editor.execute(f"DROP TABLE IF EXISTS {TABLE}")
 
 
-def _with_keeping(app: str, operations: Sequence[Any], old_state: ProjectState) -> Iterator[Any]:
+def _with_keeping(app: str, operations: Sequence[Any], old_state: ProjectState, wrap: Callable[[Any], Any]) -> Iterator[Any]:
     for operation in operations:
         if isinstance(operation, migrations.SeparateDatabaseAndState):
             operation = copy.copy(operation)
-            operation.database_operations = list(_with_keeping(app, operation.database_operations, old_state))
+            operation.database_operations = list(_with_keeping(app, operation.database_operations, old_state, wrap))
         if not _may_be_omitted(app, operation, old_state):
             yield operation
             continue
         if isinstance(operation, migrations.AlterField):  # the default may not fit a new type
-            yield _Release(operation.model_name, operation.name, None)
+            yield wrap(_Release(operation.model_name, operation.name, None))
         yield operation
         if _has_default_to_keep(operation.field):
-            yield _Keep(operation.model_name, operation.name, implicit_default(operation.field))
+            yield wrap(_Keep(operation.model_name, operation.name, implicit_default(operation.field)))
 
 
 def _prefers_steps(migration: Any, old_state: ProjectState) -> bool:
@@ -113,8 +121,8 @@ def _may_be_omitted(app: str, operation: Any, old_state: ProjectState) -> bool:
 class _Keep(DatabaseDefault):
     def forwards(self, editor: Any, model: Any, field: Any) -> None:
         set_default(editor, model, field, self.default)
-        columns = "table_name varchar(255) NOT NULL, column_name varchar(255) NOT NULL, PRIMARY KEY (table_name, column_name)"
-        editor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} ({columns})")
+        require_unpublished(editor.connection, TABLE)
+        editor.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} ({COLUMNS[TABLE]})")
         _forget(editor, (model._meta.db_table, field.column))
         editor.execute(f"INSERT INTO {TABLE} VALUES (%s, %s)", [model._meta.db_table, field.column])
 

@@ -12,7 +12,9 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.operations.base import Operation
 from django.db.migrations.state import ProjectState
 
+from ...analysis.loop_form import is_resumable
 from ...analysis.on_delete import Deletes, Relation, blocked, changes_relations, relations, tables
+from ...base.patching import replaced
 
 PREFIX = "syzygy_on_delete_"
 
@@ -44,7 +46,11 @@ class _ForeignKey(NamedTuple):
         return self.name.startswith(PREFIX)
 
 
-def keeping_actions(base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]]) -> Type[MigrationExecutor]:
+def keeping_actions(
+    base: Type[MigrationExecutor], warn: Optional[Callable[[str], None]], wrap: Callable[[Any], Any] = lambda added: added
+) -> Type[MigrationExecutor]:
+    """The operation that it appends is passed through `wrap`."""
+
     class KeepingDeleteActions(base):
         def migrate(self, *args: Any, **named: Any) -> ProjectState:
             self.keep_actions: Optional[List[Operation]] = None
@@ -54,12 +60,10 @@ def keeping_actions(base: Type[MigrationExecutor], warn: Optional[Callable[[str]
             if self.keep_actions is None:
                 old = self._create_project_state(with_applied_migrations=True)
                 self.keep_actions = [] if fake else _operations(self.connection, old, self.loader.project_state(), warn or (lambda _: None))
-            original = migration.operations
-            migration.operations = [*original, *self.keep_actions]
-            try:
+            # ForEachRow tolerates no other operation, and alters no key.
+            appended = [] if is_resumable(migration) else map(wrap, self.keep_actions)
+            with replaced(migration, "operations", [*migration.operations, *appended]):
                 return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
-            finally:
-                migration.operations = original
 
     return KeepingDeleteActions
 

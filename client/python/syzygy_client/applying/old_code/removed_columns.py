@@ -61,10 +61,17 @@ def keeping_removals(base: Type[MigrationExecutor], warn: Optional[Callable[[str
 
 def operations_as_run(executor: Any, migration: Any) -> List[Any]:
     """With the removals replaced that this executor keeps."""
-    key = (migration.app_label, migration.name)
-    if not getattr(executor, "keeps_removals", False) or not is_made_pre_deploy(executor.connection, key):
+    if not getattr(executor, "keeps_removals", False):
         return list(migration.operations)
-    return [_Kept.of(one) if can_keep(executor.loader.graph, key, one, executor.old_state) else one for one in migration.operations]
+    return [kept_in_place_of(executor, migration, one) or one for one in migration.operations]
+
+
+def kept_in_place_of(executor: Any, migration: Any, operation: Any) -> Any:
+    """What a deployment runs instead of this operation of the migration, or None. The executor has the attribute `old_state`."""
+    key = (migration.app_label, migration.name)
+    if type(operation) is not migrations.RemoveField or not is_made_pre_deploy(executor.connection, key):
+        return None
+    return _Kept.of(operation) if can_keep(executor.loader.graph, key, operation, executor.old_state) else None
 
 
 def restoring_removals(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:

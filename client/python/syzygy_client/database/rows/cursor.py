@@ -14,14 +14,11 @@ from django.db.models.signals import post_delete, post_save
 from ...analysis.loop_form import LoopRefused, loops_in
 from ...analysis.python.functions import name_of
 from ...errors import SyzygyError
+from ..own_tables import COLUMNS, ROW_CURSORS, require_unpublished
 from ..table_access import may_read, require_read
 
-TABLE = "syzygy_row_cursors"
+TABLE = ROW_CURSORS
 RESTORED = "restored"  # what ``syzygy dropped restore`` writes into begun_with
-_COLUMNS = (
-    "app varchar(255), name varchar(255), operation varchar(255), begun_with text, "
-    "last_key text NOT NULL, reached_key text, passed bigint NOT NULL, PRIMARY KEY (app, name, operation)"
-)
 _OF_MIGRATION = "WHERE app = %s AND name = %s"
 _OF_LOOP = f"{_OF_MIGRATION} AND operation = %s"
 
@@ -58,7 +55,8 @@ class StoredCursor(Cursor):
 
     def open(self, start: Place) -> Place:
         if not _has_table(self._connection):
-            _query(self._connection, f"CREATE TABLE IF NOT EXISTS {TABLE} ({_COLUMNS})")
+            require_unpublished(self._connection, TABLE)
+            _query(self._connection, f"CREATE TABLE IF NOT EXISTS {TABLE} ({COLUMNS[TABLE]})")
         self._refuse_begun_part()
         self._refuse_renumbered()
         circumstances = self._circumstances()

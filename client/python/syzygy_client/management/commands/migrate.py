@@ -21,11 +21,11 @@ from syzygy_client.applying.executor import WAITING, Lost, Run
 from syzygy_client.applying.migrating import (
     CHANGES_MAX,
     CLIENT_VERSION,
-    LOOKS_ONLY,
     STAGED,
     Migrate,
     is_pre_deploy,
     pre_deploy_options,
+    trying,
     voting,
     watching,
 )
@@ -36,6 +36,7 @@ from syzygy_client.applying.observed.observer import Observer
 from syzygy_client.applying.old_code.keeping import drop_kept, has_kept
 from syzygy_client.applying.pre_deploy import PreDeployOption, guessed_steps, step_stages
 from syzygy_client.applying.round import Round
+from syzygy_client.applying.run_mode import RunMode
 from syzygy_client.applying.unfenced import waiting_for_locks
 from syzygy_client.base import other_commands
 from syzygy_client.base.interrupts import Interrupted, Interrupts, unmasked
@@ -206,8 +207,7 @@ class Command(_Base):
         if fleet is None:
             return self._migrate_schema(args, options, rounds, steps)
         with fleet.running():
-            only_reads = any(options.get(name) for name in ("wait", *LOOKS_ONLY))
-            if not only_reads and fleet.skips_lead():
+            if not RunMode.of(options).only_reads and fleet.skips_lead():
                 return fleet.migrate_selected()
             self._migrate_schema(args, options, rounds or without_target(), steps)
             fleet.conclude()
@@ -234,25 +234,25 @@ class Command(_Base):
         # Django's test runner creates its databases with this command. A test with a quorum backend keeps using it.
         in_test = hasattr(mail, "outbox") and not is_coordinated and (quorum <= 1 or (STAGED and hasattr(settings, BARRIER)))
         nested = is_guarded(connections[options["database"]])
-        looks_only = any(options.get(name) for name in LOOKS_ONLY)
-        applies = not (nested or looks_only or in_test or options.get("wait"))
+        mode = RunMode.of(options)
+        applies = not (nested or in_test or mode.only_reads)
         keeper = self._keeper = Keeper(self, options, rounds, is_used=applies)
         observer = options["observer"] = Observer(self, options, rounds, steps, is_used=applies)
         if applies and rounds is None and quorum > 1 and hasattr(settings, BARRIER):
             rehearsal.refuse_copy(connections[options["database"]], options)
-        if rounds is None or nested or looks_only or (in_test and not options.get("wait")):
+        if rounds is None or nested or mode.looks_only or (in_test and not mode.waits):
             is_swapped = STAGED and is_pre_deploy(options)  # django-syzygy then installs an executor of its own
             module, name = (staged_migrate, "PreDeployMigrationExecutor") if is_swapped else (django_migrate, "MigrationExecutor")
             executor = keeper.unfenced(watching(getattr(module, name), self, options), is_pre_deploy(options))
-            with replaced(module, name, observer.unfenced(executor, is_pre_deploy(options))):
+            with replaced(module, name, trying(observer.unfenced(executor, is_pre_deploy(options)), self, options)):
                 super().handle(*args, **options)
             if not nested and _has_kept_to_drop(options):
                 keeper.dropping_kept(lambda: drop_kept(connections[options["database"]]))
-        elif options.get("wait"):
+        elif mode.waits:
             _Waiter(self, options, rounds).wait()
         else:
             self._migrate_target(options, rounds)
-        if not (nested or looks_only or in_test):
+        if not (nested or mode.looks_only or in_test):
             keeper.require_restores(is_pre_deploy(options))
         if is_pre_deploy(options):
             keeper.warn_about_pending()
@@ -302,7 +302,8 @@ class Command(_Base):
 
 def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
     """Whether this command is the post-deploy stage of all apps, and something was kept for old code."""
-    is_partial = STAGED or any(options.get(name) for name in ("pre_deploy", "app_label", "fake", *LOOKS_ONLY))
+    mode = RunMode.of(options)
+    is_partial = STAGED or mode.looks_only or mode.fakes or options.get("pre_deploy") or options.get("app_label")
     fleet = options.get("fleet")
     if is_partial or (fleet and not fleet.is_level):
         return False

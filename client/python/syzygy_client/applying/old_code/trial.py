@@ -1,0 +1,42 @@
+"""Lets ``migrate --ignore-gate`` run the operations that a deployment adds for old code, without keeping their effect.
+
+A development database then meets what production will meet. Each operation is rolled back at once, because the run may stop after any
+migration, and in a release with downtime a kept ON DELETE action would change what a later data migration deletes.
+"""
+
+from typing import Any, Callable
+
+from django.db import DatabaseError, OperationalError, transaction
+from django.db.migrations.operations.base import Operation
+from django.db.migrations.state import ProjectState
+
+from ...database.fence import words_of
+from ...database.own_tables import WouldBePublished
+from ...online.migration import is_appended, run_deferred_sql
+
+
+class Trial(Operation):
+    """PostgreSQL only. If the operation fails, that is a warning, because a release with downtime does not need it."""
+
+    def __init__(self, operation: Any, warn: Callable[[str], None]) -> None:
+        self._operation, self._warn = operation, warn
+        self.follows_online_steps = is_appended(operation)
+
+    def state_forwards(self, app_label: str, state: ProjectState) -> None:
+        """There is nothing to do."""
+
+    def database_forwards(self, app_label: str, schema_editor: Any, from_state: ProjectState, to_state: ProjectState) -> None:
+        if schema_editor.collect_sql:
+            return
+        if self.follows_online_steps:  # it would run Django's deferred statements, which must not be rolled back
+            run_deferred_sql(schema_editor)
+        alias = schema_editor.connection.alias
+        try:
+            with transaction.atomic(using=alias):
+                self._operation.database_forwards(app_label, schema_editor, from_state, to_state)
+                transaction.set_rollback(True, using=alias)
+        except OperationalError:  # the applier handles a lock timeout or a lost connection
+            raise
+        except (DatabaseError, WouldBePublished) as error:
+            why = words_of(error) if isinstance(error, DatabaseError) else str(error)
+            self._warn(f"while old code runs, migrate would fail at this migration of {app_label}: {why}")
