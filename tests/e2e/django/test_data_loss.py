@@ -350,7 +350,9 @@ class AdviceTest(DataLossTest):
     def test_a_migration_that_needs_a_later_release_is_reported(self):
         self.shop.step("0002_remove", REMOVE, "0001_initial")
         self.shop.step("0003_size", SIZE, "0002_remove")
-        self.assertIn("Ship shop.0002_remove in an earlier release", self.manage("syzygysplit", "shop.0003"))
+        self.assertIn("shop.0003_size no longer waits for shop.0002_remove", self.manage("syzygysplit", "shop.0003"))
+        self.shop.step("0005_note", 'migrations.RunSQL("SELECT 1 AS note")', "0004_merge_size", more='stage = "pre_deploy"')
+        self.assertIn("only when production has applied shop.0002_remove", self.manage("syzygysplit", "shop.0005"))
 
     def test_a_migration_that_cannot_ship_is_not_said_to_need_no_steps(self):
         self.shop.step("0002_required", 'migrations.AlterField("Order", "note", models.TextField())', "0001_initial")

@@ -3,13 +3,14 @@
 - :func:`step_stages` gives the stage of each step of a Django plan, for the release gate and the plan hash.
 - :func:`guessed_steps` names the steps whose stage is not to be relied on.
 - :func:`pending_stages` gives the stage in which each pending migration will be applied, for the manifest.
+- :func:`foresee` tells the linter what ``--pre-deploy`` would refuse.
 - :func:`pre_deploy_executor` derives an executor whose plan is the pre-deploy part.
 - :class:`PreDeployOption` adds ``--pre-deploy`` to a ``migrate`` command.
 """
 
 import itertools
 from contextlib import suppress
-from typing import Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, NoReturn, Optional, Set, Tuple, Type
+from typing import AbstractSet, Any, Callable, Dict, Iterable, Iterator, List, NamedTuple, NoReturn, Optional, Set, Tuple, Type
 
 from django.apps import apps
 from django.core.management.base import BaseCommand, CommandParser
@@ -28,12 +29,13 @@ from ..judging.findings import Finding, review_release
 from ..judging.history import history_of
 from ..judging.inference import Inference, Origin, remedy
 from ..judging.losses import CONTENT_TYPE, Loss, losses, of_release, renames_in, unanswered
-from ..judging.order import Advice, keeping_values, order_advice
+from ..judging.order import Advice, Division, divide, keeping_values, order_advice
 from ..judging.run_sql import EXIT_NO_PLAN
 from ..judging.waiting import deferred
 from .begun_removals import begun_removals, may_read_removals, record_removals
 from .old_code.keeping import keeping
 from .package_removals import is_kept, removal_recipes
+from .run_mode import RunMode
 
 DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is reverted
 Lacked = Callable[[Iterable[Any]], Iterable[Tuple[str, str]]]  # of these migrations, the IDs that a running release lacks, with its name
@@ -62,6 +64,26 @@ class _Unused(NamedTuple):
 
     def is_surely_new(self, app: str) -> bool:
         return self.database or (app in self.new_apps and not self.former_apps)
+
+
+class Foreseen(NamedTuple):
+    """What ``migrate --pre-deploy`` would refuse, apart from ambiguous stages and losses."""
+
+    blocked: Dict[Key, Key]  # each pre-deploy migration with the post-deploy one before it
+    findings: List[Finding]
+
+
+def foresee(inference: Inference, release: AbstractSet[Key], waiting: AbstractSet[Key] = frozenset()) -> Foreseen:
+    """Plans without a database, for one that lacks the release, and the `waiting` migrations of earlier releases."""
+    applied = set(inference.graph.nodes) - release
+    if all(is_third_party(app) for app, _ in applied):  # probably a first deployment
+        return Foreseen({}, [])
+    new_apps = {app for app, _ in release} - {app for app, _ in applied}
+    unused = _Unused(False, new_apps, new_apps - _may_change_other_tables(inference.graph), set())
+    plan = [(migration, False) for migration in inference.ordered if _key(migration) in release or _key(migration) in waiting]
+    division = _divided(inference, plan, _verdicts(inference, plan, unused))
+    findings = _findings(inference, applied, set(release), unused)
+    return Foreseen(division.blocked, [finding for finding in findings if finding.refuses])
 
 
 def step_stages(connection: Any, plan: DjangoPlan) -> List[str]:
@@ -188,9 +210,8 @@ class PreDeployOption(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> Any:
         original = django_migrate.MigrationExecutor  # Django's command has no other hook for its executor
         if options.get("pre_deploy"):
-            only_reads = bool(options.get("plan") or options.get("check_unapplied"))
             django_migrate.MigrationExecutor = pre_deploy_executor(
-                original, lambda text: self.stderr.write(f"syzygy: warning: {text}"), only_reads=only_reads
+                original, lambda text: self.stderr.write(f"syzygy: warning: {text}"), only_reads=RunMode.of(options).only_reads
             )
         try:
             return super().handle(*args, **options)
@@ -228,25 +249,28 @@ def _unused(loader: Any, connection: Any) -> _Unused:
     tables = application_tables(connection)
     in_use: Set[str] = {app for app, _ in loader.applied_migrations}
     in_use.update(model._meta.app_label for model in apps.get_models() if model._meta.db_table in tables)
-    may_change_other_tables = {
-        app
-        for (app, _), migration in loader.graph.nodes.items()
-        if any(isinstance(operation, (RunSQL, SeparateDatabaseAndState)) for operation in migration.operations)
-    }
     new_apps = set(loader.migrated_apps) - in_use
     replaced = {tuple(key) for migration in loader.disk_migrations.values() for key in migration.replaces}  # Django records these, too
     former_apps = {app for app, _ in set(loader.applied_migrations) - replaced} - set(apps.app_configs)
-    return _Unused(not tables and not in_use, new_apps, new_apps - may_change_other_tables, former_apps)
+    return _Unused(not tables and not in_use, new_apps, new_apps - _may_change_other_tables(loader.graph), former_apps)
+
+
+def _may_change_other_tables(graph: Any) -> Set[str]:
+    return {
+        app
+        for (app, _), migration in graph.nodes.items()
+        if any(isinstance(operation, (RunSQL, SeparateDatabaseAndState)) for operation in migration.operations)
+    }
 
 
 def _guesses(inference: Inference, pending: Set[Key], unused: _Unused) -> List[Key]:
     return [key for key in sorted(pending) if not unused.is_surely_new(key[0]) and inference.is_guess(key)]
 
 
-def _findings(inference: Inference, loader: Any, pending: Set[Key], unused: _Unused) -> List[Finding]:
+def _findings(inference: Inference, applied: Iterable[Key], pending: Set[Key], unused: _Unused) -> List[Finding]:
     if unused.database or not pending:
         return []
-    return [one for one in review_release(inference, set(loader.applied_migrations), pending) if one.key[0] not in unused.apps]
+    return [one for one in review_release(inference, set(applied), pending) if one.key[0] not in unused.apps]
 
 
 def _unsafe(inference: Inference, loader: Any, pending: Set[Key]) -> Set[Key]:
@@ -256,7 +280,7 @@ def _unsafe(inference: Inference, loader: Any, pending: Set[Key]) -> Set[Key]:
         for key in pending & set(loader.graph.nodes)
         if inference.origin(key) in (Origin.MAKEMIGRATIONS, Origin.THIRD_PARTY_FALLBACK) and inference.verdict(key).kind is Kind.PRE_DEPLOY
     }
-    findings = _findings(inference, loader, pending, _unused(loader, inference.connection)) if unconfirmed else []
+    findings = _findings(inference, loader.applied_migrations, pending, _unused(loader, inference.connection)) if unconfirmed else []
     return unconfirmed & {one.key for one in findings if one.refuses}
 
 
@@ -265,12 +289,8 @@ def _pre_deploy_plan(
 ) -> Tuple[DjangoPlan, List[Loss]]:
     """Also returns the questions about the release, including those that are answered."""
     pending = {_key(migration) for migration, backward in plan if not backward}
-    findings = _findings(inference, loader, pending, unused) if warn else []
-    verdicts = [
-        pre("belongs to a new app") if _runs_as_new(inference, _key(migration), unused) else _directed(inference, migration, backward)
-        for migration, backward in plan
-    ]
-    steps, problems = _pre_deploy_part(inference, plan, verdicts)
+    findings = _findings(inference, loader.applied_migrations, pending, unused) if warn else []
+    steps, problems = _pre_deploy_part(inference, plan, _verdicts(inference, plan, unused))
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
     problems += removal_recipes(inference, loader, findings)
     asked: List[Loss] = []
@@ -352,6 +372,17 @@ def _deferred_at_first(inference: Inference, pending: List[Any], lacked: Optiona
     return later
 
 
+def _verdicts(inference: Inference, plan: DjangoPlan, unused: _Unused) -> List[Verdict]:
+    return [
+        pre("belongs to a new app") if _runs_as_new(inference, _key(migration), unused) else _directed(inference, migration, backward)
+        for migration, backward in plan
+    ]
+
+
+def _divided(inference: Inference, plan: DjangoPlan, verdicts: List[Verdict]) -> Division:
+    return divide(inference, ((_key(migration), backward, verdict) for (migration, backward), verdict in zip(plan, verdicts)))
+
+
 def _runs_as_new(inference: Inference, key: Key, unused: _Unused) -> bool:
     """Whether the migration is pre-deploy whatever it does, because no old code uses its app."""
     if key[0] not in unused.apps:
@@ -391,25 +422,17 @@ def _described(findings: List[Finding]) -> Iterator[str]:
 
 def _pre_deploy_part(inference: Inference, plan: DjangoPlan, verdicts: List[Verdict]) -> Tuple[DjangoPlan, List[str]]:
     """The steps, and the problems that prevent applying them."""
-    steps: DjangoPlan = []
+    division = _divided(inference, plan, verdicts)
+    judged = {_key(migration): (migration, verdict) for (migration, _), verdict in zip(plan, verdicts)}
     problems: List[str] = []
-    held_by: Dict[Key, Tuple[Any, Verdict]] = {}  # for each skipped migration, the post-deploy one that it waits for
     for (migration, backward), verdict in zip(plan, verdicts):
-        key = _key(migration)
-        node = inference.graph.node_map[key]
-        blocker = next((held_by[one.key] for one in sorted(node.children if backward else node.parents) if one.key in held_by), None)
         if verdict.kind is Kind.AMBIGUOUS:
             problems.append(f"detail: the stage of {migration} is ambiguous: it {verdict.why}.\nhint: {_remedy(migration, verdict)}")
-        elif verdict.kind is Kind.POST_DEPLOY:
-            held_by[key] = (migration, verdict)
-        elif blocker is None:
-            steps.append((migration, backward))
-        elif verdict.kind is Kind.EITHER:
-            held_by[key] = blocker
-        else:
-            advice = None if backward else order_advice(inference, key, _key(blocker[0]), {_key(one) for one, _ in plan})
-            problems.append(_wrong_order(migration, verdict, *blocker, advice))
-    return steps, problems
+        elif blocker := division.blocked.get(_key(migration)):
+            advice = None if backward else order_advice(inference, _key(migration), blocker, judged.keys())
+            problems.append(_wrong_order(migration, verdict, *judged[blocker], advice))
+    early = set(division.early)
+    return [step for step in plan if _key(step[0]) in early], problems
 
 
 def _remedy(migration: Any, verdict: Verdict) -> str:
@@ -427,8 +450,8 @@ def _wrong_order(migration: Any, verdict: Verdict, blocker: Any, its_verdict: Ve
         )
     else:
         hint = (
-            f"Ship {blocker} in an earlier release, reorder the two migrations, or give both the same stage with the stage attribute "
-            f"or {OVERRIDE}. If no old code is running, run migrate without --pre-deploy."
+            f"Apply {blocker} first, in the post-deploy stage of a release that lacks {migration}. Or reorder the two migrations, or give "
+            f"both the same stage with the stage attribute or {OVERRIDE}. If no old code is running, run migrate without --pre-deploy."
         )
     return (
         f"detail: {migration} is pre-deploy (it {verdict.why}), but must run after {blocker}, which is post-deploy (it {its_verdict.why}).\n"

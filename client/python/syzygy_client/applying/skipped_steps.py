@@ -4,7 +4,7 @@ A plan is refused if it would go on without them in their app. Anything else get
 release, and an old release must still start.
 """
 
-from typing import Any, Iterator, NamedTuple, Optional
+from typing import Any, Iterator, NamedTuple, Optional, Tuple
 
 from ..online.migration import Online
 from ..online.pairing import finisher_of, is_squashed
@@ -39,6 +39,12 @@ def check_finishing(loader: Any, connection: Any, plan: DjangoPlan) -> Iterator[
         yield f"{summary}\nhint: {gap.hint}"
 
 
+def why_never_finished(loader: Any, migration: Any) -> Optional[Tuple[str, str]]:
+    """For the linter: the reason and the hint if :func:`check_finishing` would refuse to begin this migration."""
+    gap = _gap(loader, migration, True) if any(step.deferred for step in load(migration).steps) else None
+    return (gap.why, gap.hint) if gap and gap.refuses else None
+
+
 def _will_defer(migration: Online, reached: Optional[Reached]) -> bool:
     if reached:
         runs_as_written = reached.done == ALL_DONE
@@ -62,7 +68,7 @@ def _gap(loader: Any, migration: Online, is_planned: bool) -> Optional[_Gap]:
     repair += f": manage.py syzygysplit {migration}"
     if not named or (is_planned and not migration.finished_by):  # recording it would end its position
         return _Gap("it has no finished_by", f"Restore that line, and finishes in the migration that it names. Or {repair}", True)
-    if (app, named) in loader.applied_migrations:
+    if (app, named) in (loader.applied_migrations or ()):
         lines = [f"finished_by from {migration}"] * bool(migration.finished_by) + [f"finishes from {app}.{named}"] * bool(finisher)
         hint = f"They need a new migration. Remove {' and '.join(lines)}, then {repair}"
         return _Gap(f"{app}.{named} was recorded without them", hint, False)

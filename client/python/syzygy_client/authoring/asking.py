@@ -9,7 +9,7 @@ from django.db.migrations.questioner import InteractiveMigrationQuestioner
 from ..analysis.stage.config import Key
 from ..judging.advice import INSTEAD
 from ..judging.checks import applied_in
-from ..judging.inference import Inference
+from ..judging.inference import QUESTION, Inference
 from ..judging.lingering_keys import COLLIDING_DEFAULT, LINGERING_RULES
 from ..judging.losses import ANSWERS, LATE_KEY, MISSED, SHARED_DEFAULT, Loss, losses
 
@@ -43,7 +43,8 @@ class Interview:
         for release in (set(by_key), *([unapplied] if unapplied > set(by_key) else [])):
             for one in losses(inference, release):
                 is_of_command = one.rule != MISSED and not one.needs_only_steps  # it writes no code, and its steps are yet to be saved
-                if is_of_command and not by_key.keys().isdisjoint([one.key, *one.causes]):
+                awaits_stage = one.rule == LATE_KEY and hasattr(by_key.get(one.key), QUESTION)  # which answers this question too
+                if is_of_command and not awaits_stage and not by_key.keys().isdisjoint([one.key, *one.causes]):
                     found[one.key, one.operation, one.name or one.rule] = one
         return [(one, by_key[one.key].operations[one.operation] if one.key in by_key else None) for one in found.values()]
 
@@ -62,6 +63,12 @@ class Interview:
                 elif loss.rule == COLLIDING_DEFAULT:
                     self._dropped_keys.add((loss.key[0], operation.model_name_lower, operation.name))
         return early
+
+    def note_implied(self, operations: List[Any]) -> None:
+        """For the keys that are added before the deployment without a question. Only on MySQL does the linter not see why that is safe."""
+        reason = "syzygy:ignore-file new-unique because the key that it replaces already rejects these duplicates"
+        if self._connection.vendor == "mysql":
+            self._comments += ((operation, reason) for operation in operations)
 
     def left_open(self, questions: List[Tuple[Loss, Any]]) -> List[Loss]:
         """Asks about the rest. For one that stays open, the file records its release, so that the linter need not be told."""

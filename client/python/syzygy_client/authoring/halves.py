@@ -134,6 +134,10 @@ class Halves:
         aspects = self._reviewer.of_alteration(model, operation)
         early, late = ([one for one in aspects.values() if one.kind is kind] for kind in (Kind.PRE_DEPLOY, Kind.POST_DEPLOY))
         unclear = [one for one in aspects.values() if one.kind is Kind.AMBIGUOUS]
+        if early and unclear == [aspects.get("unique")] and model.fields[operation.name].unique and not operation.field.is_relation:
+            # New code needs the other changes, however the question about the key is answered.
+            keeping_key = migrations.AlterField(operation.model_name, operation.name, _changed(operation.field, _unique=True))
+            return [*self._alter_field(model, whole._replace(operation=keeping_key)), Piece(operation, unclear[0])]
         if unclear or not early or not late:
             return [Piece(operation, _most_harmful(unclear or list(aspects.values())))]
         old, new = model.fields[operation.name], operation.field

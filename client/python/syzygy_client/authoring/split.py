@@ -5,6 +5,7 @@ migration unless it has to. The app's last new migration does, so that the graph
 """
 
 import enum
+import itertools
 from dataclasses import dataclass
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
@@ -15,7 +16,7 @@ from django.db.migrations.state import ProjectState
 from ..analysis.stage.config import Key
 from ..analysis.stage.constraints import together
 from ..analysis.stage.operations import advance
-from ..analysis.stage.verdict import UNKNOWN_EFFECT, Kind, Verdict, ambiguous
+from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambiguous
 from ..judging.inference import Inference
 from ..judging.reviewer import Reviewer
 from ..judging.waiting import Waiting
@@ -23,6 +24,7 @@ from ..online.footprints import Footprint, footprint
 from ..stages import Stage
 from .halves import AskDefault, Halves
 from .renames import Changes, renames_first
+from .replaced_keys import Replacements
 
 
 class Staged(NamedTuple):
@@ -39,11 +41,14 @@ class _Group(enum.IntEnum):
     EARLY = 0
     UNDECIDED = 1
     LATE = 2
+    LATE_DROP = 3  # the question about a unique key that must outlast a post-deploy operation, such as its replacement
+    LAST = 4  # what needs that key to be gone
 
 
 @dataclass
 class _Step:
     original: Any  # the detected migration
+    whole: Any  # the detected operation
     operation: Any
     verdict: Verdict
     footprint: Footprint
@@ -55,14 +60,22 @@ class _Step:
 
 
 def split(
-    changes: Changes, inference: Inference, ask_default: AskDefault, name: str = "", online: bool = False, early_keys: Sequence[Any] = ()
+    changes: Changes,
+    inference: Inference,
+    ask_default: AskDefault,
+    name: str = "",
+    online: bool = False,
+    early_keys: Sequence[Any] = (),
+    replacements: Optional[Replacements] = None,
 ) -> List[Staged]:
     """`inference` is for the existing migrations, and `name` is that of ``--name``. `changes` is not modified. See Halves for the rest."""
     waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
     reviewer = Reviewer(waiting.state.clone(), final, inference.connection)
     steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, early_keys), online)
-    _assign_groups(steps)
+    replacements = replacements or Replacements()
+    _swap_early(steps, [operation for operation in replacements.swaps if operation in early_keys], replacements)
+    _assign_groups(steps, replacements)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
         return [Staged(migration, question="could not be split: the parts would produce different models") for migration in ordered]
@@ -115,22 +128,48 @@ def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Hal
         for whole in migration.operations:
             for operation, verdict in halves.of(app, whole):
                 follows = waiting.conflicts(waiting.footprint(app, operation, reviewer.state, online))
-                steps.append(_Step(migration, operation, verdict, footprint(app, operation, reviewer.state), follows))
+                steps.append(_Step(migration, whole, operation, verdict, footprint(app, operation, reviewer.state), follows))
             advance(reviewer.state, app, whole)
     return steps
 
 
-def _assign_groups(steps: List[_Step]) -> None:
+def _swap_early(steps: List[_Step], additions: List[Any], replacements: Replacements) -> None:
+    """If the author wants a key before the deployment, the weaker key whose name it takes must go then too, which needs a decision."""
+    for addition, removal in itertools.product(steps, steps):
+        is_swapped = addition.whole in additions and (addition.whole, removal.whole) in replacements.pairs
+        if is_swapped and removal.verdict.kind is Kind.POST_DEPLOY and removal.footprint.conflicts(addition.footprint):
+            removal.verdict = ambiguous(f"{removal.verdict.why}: old code may rely on it", "drop-unique")
+
+
+def _assign_groups(steps: List[_Step], replacements: Replacements) -> None:
     for number, step in reversed(list(enumerate(steps))):
         needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
         step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
     for number, step in enumerate(steps):
-        step.before = [earlier for earlier in steps[:number] if earlier.footprint.conflicts(step.footprint)]
+        step.before = [earlier for earlier in steps[:number] if _must_precede(earlier, step, replacements)]
+        if step.whole in replacements.swaps and any(_asks_about_key(earlier) for earlier in step.before):
+            # The answer about the old key decides for both.
+            is_harmless = step.whole in replacements.implied or step.verdict.kind is not Kind.POST_DEPLOY
+            step.verdict = EITHER if is_harmless else ambiguous(f"{step.verdict.why}, which old code may violate", step.verdict.rule)
         last = max(step.before, key=lambda earlier: earlier.group, default=None)
         step.group = max(_own_group(step), last.group if last else _Group.EARLY)
-        if last and step.group is _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
+        if step.group is _Group.LATE and _asks_about_key(step):
+            step.group = _Group.LATE_DROP
+        elif step.group is _Group.LATE_DROP and step.verdict.kind is Kind.POST_DEPLOY:
+            step.group = _Group.LAST
+        if last and step.group >= _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
             why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
             step.verdict = ambiguous(why, step.verdict.rule)
+
+
+def _must_precede(earlier: _Step, step: _Step, replacements: Replacements) -> bool:
+    # The pre-deploy half of an AlterField, such as a greater max_length, still has the old key.
+    is_replaced = (earlier.whole, step.whole) in replacements.pairs and step.verdict.kind is not Kind.PRE_DEPLOY
+    return is_replaced or earlier.footprint.conflicts(step.footprint)
+
+
+def _asks_about_key(step: _Step) -> bool:
+    return step.verdict.kind is Kind.AMBIGUOUS and step.verdict.rule == "drop-unique"
 
 
 def _own_group(step: _Step) -> _Group:
@@ -169,10 +208,10 @@ class _Assembly:
         app = original.app_label
         needs = [one for needed in original.dependencies for one in self._replacements.get(tuple(needed), [needed])]
         follows = list(dict.fromkeys(key for step in steps for key in step.follows))
-        if group is not _Group.LATE:
+        if group < _Group.LATE:
             needs = self._waiting.avoiding(needs)
         if app in self._latest:
-            loose = self._loose_leaves[app] if group is _Group.LATE else []
+            loose = self._loose_leaves[app] if group >= _Group.LATE else []
             needs = [*loose, _key(self._latest[app]), *(one for one in needs if one[0] != app)]
         needs += (_key(one.migration) for step in steps for one in step.before if one.original.app_label != app)
         for key in follows:
@@ -190,7 +229,7 @@ class _Assembly:
         for step in steps:
             step.migration = migration
         self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if leaf not in reached]
-        waits_for = () if group is _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
+        waits_for = () if group >= _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
         asked = tuple(step.verdict for step in steps if step.verdict.kind is Kind.AMBIGUOUS)
         self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for, asked))
 

@@ -20,6 +20,8 @@ from ..analysis.stage.verdict import Kind, Verdict
 from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY
 from ..database.fence import words_of
 from ..errors import SyzygyError
+from ..judging.advice import LOSES_EDITS
+from ..judging.branching import Branching, merge_of
 from ..judging.checks import applied_in, objections
 from ..judging.inference import GENERATED, QUESTION, Inference, is_generatable, keeping_names
 from ..judging.losses import SHARED_DEFAULT, losses
@@ -35,7 +37,7 @@ from ..online.planning import Planned, Planner
 from ..online.runner import Runner
 from ..online.steps_file import StepsError, StepsFile, load, source_path, steps_path
 from .halves import can_bridge
-from .step_saving import add_dependencies, save, set_attributes, warnings
+from .step_saving import add_dependencies, replace_dependency, save, set_attributes, warnings
 
 ABANDON_LOCK_TIMEOUT = "2s"
 _STAGES = {Kind.PRE_DEPLOY: PRE_DEPLOY, Kind.POST_DEPLOY: POST_DEPLOY, Kind.EITHER: ""}
@@ -94,13 +96,16 @@ class Conversion:
             yield f"wrote {shown_path(steps_path(self._path))}"
             yield from (f"note: {note}" for note in dict.fromkeys(planned.notes))
         if enabled():
+            yield from self._avoid_waiting()
             self.warnings += self._objections()
         if not (planned.file.steps or self.warnings):
             yield f"{self._migration} needs no steps"
 
     def remove(self) -> Iterator[str]:
         if self._finished_by:
-            raise Refused(f"it needs its steps to keep both releases working. Delete it and {self._finished_by}, and repeat the change")
+            raise Refused(
+                f"it needs its steps to keep both releases working. Delete it and {self._finished_by} ({LOSES_EDITS}), and repeat the change"
+            )
         save(self._path, self._migration, None, {})
         yield f"{self._migration} now runs as written"
 
@@ -153,13 +158,30 @@ class Conversion:
             add_dependencies(self._path, parts)
         yield from (f"{self._migration} now depends on {'.'.join(part)}" for part in parts)
 
-    def _objections(self) -> Iterator[str]:
-        """Why the migration cannot ship in its new form."""
+    def _avoid_waiting(self) -> Iterator[str]:
+        """Lets a new pre-deploy migration branch off before the waiting ones that it does not need, as ``makemigrations`` would have."""
+        is_latest = self._later <= {(self._key[0], self._finisher)}
+        if not is_latest or hasattr(self._migration, GENERATED) or self._migration.replaces:
+            return
+        inference = Inference(self._reloaded(), self._connection, self._program)
+        if inference.verdict(self._key).kind is not Kind.PRE_DEPLOY:
+            return
+        edited = [edit for edit in Branching(inference).rewirings(self._key) if replace_dependency(self._path, edit.old, edit.new)]
+        yield from (f"{self._migration} no longer waits for {'.'.join(edit.old)}" for edit in edited)
+        leaves = self._reloaded().graph.leaf_nodes(self._key[0]) if edited else []
+        if len(leaves) > 1:
+            yield f"wrote {shown_path(_write(merge_of(self._migration, leaves)))}, which joins the two branches"
+
+    def _reloaded(self) -> MigrationLoader:
         invalidate_caches()
         with suppress(OSError):  # a file that was rewritten within a second, at the same size, would be loaded from this cache
             os.remove(cache_from_source(self._path))
         sys.modules.pop(type(self._migration).__module__, None)
-        for message in objections(MigrationLoader(None), self._connection, self._program, self._key):
+        return MigrationLoader(None)
+
+    def _objections(self) -> Iterator[str]:
+        """Why the migration cannot ship in its new form."""
+        for message in objections(self._reloaded(), self._connection, self._program, self._key):
             yield f"{message.obj} cannot ship yet.\ndetail: {message.msg}\nhint: {message.hint}"
 
     def _state_before(self) -> ProjectState:
@@ -228,7 +250,7 @@ class Conversion:
     def _reordering(self) -> str:
         """makemigrations can write only schema operations again, so a migration with any other must not be deleted."""
         if all(is_generatable(self._inference.graph.nodes[key]) for key in (self._key, *self._later)):
-            return "If none is deployed, delete this migration and those that depend on it, and rerun makemigrations"
+            return f"If none is deployed, delete this migration and those that depend on it ({LOSES_EDITS}), and rerun makemigrations"
         return (
             "If none is deployed, move the migrations that depend on this one out of the project, and rerun this command. Then put them "
             "back, and make them depend on the post-deploy migration that it wrote. Those that are pre-deploy need a later release"
@@ -243,11 +265,17 @@ class Conversion:
         lost = self._finished_by if leaves == [self._key] and (app, self._finished_by) not in self._on_disk else ""
         finishing = migrations.Migration(lost or f"{number:04}_finish_{name.partition('_')[2] or name}"[:100], app)
         finishing.dependencies = leaves
-        writer = MigrationWriter(finishing)
-        with open(writer.path, "x", encoding="utf-8", newline="\n") as file:
-            file.write(writer.as_string())
-        save(writer.path, finishing, None, {"stage": POST_DEPLOY, "finishes": name})
-        return str(writer.path)
+        path = _write(finishing)
+        save(path, finishing, None, {"stage": POST_DEPLOY, "finishes": name})
+        return path
+
+
+def _write(migration: Any) -> str:
+    """Returns the path of the new file."""
+    writer = MigrationWriter(migration)
+    with open(writer.path, "x", encoding="utf-8", newline="\n") as file:
+        file.write(writer.as_string())
+    return str(writer.path)
 
 
 def abandon(migration: Any, connection: Any) -> str:

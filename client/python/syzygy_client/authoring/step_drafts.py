@@ -11,6 +11,7 @@ from ..analysis.stage.config import parse_stage
 from ..base.program import Failed
 from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY
 from ..database.column_defaults import unique_default_sql
+from ..judging.findings import CHOICE
 from ..judging.inference import QUESTION
 from ..online.engine import Engine, Refused
 from ..online.planning import Planned, Planner, obstacle, supports_steps
@@ -25,10 +26,11 @@ _ANSWERABLE = {"change-type", "rename-column"}  # the questions for which steps 
 class Drafts:
     """`new` is in order, and `state` is the one before it. Replaces each :class:`Finish` by the attributes that pair two migrations.
 
-    `online`: the migrations were divided on the assumption that steps can be written.
+    `online`: the migrations were divided on the assumption that steps can be written. `of_keys`: those that only ask about unique keys.
+    Their steps are the same for either answer, so they need not wait for it.
     """
 
-    def __init__(self, new: Sequence[Any], state: ProjectState, connection: Any, online: bool = False) -> None:
+    def __init__(self, new: Sequence[Any], state: ProjectState, connection: Any, online: bool = False, of_keys: Sequence[Any] = ()) -> None:
         self._connection, self._is_supported = connection, bool(new) and supports_steps(connection)
         self._planned: Dict[str, Planned] = {}
         self._warnings: List[str] = []
@@ -40,7 +42,7 @@ class Drafts:
         for migration in new if self._is_supported else ():
             renames = [one for one in migration.operations if one in bridged]
             fills = online and any(isinstance(one, migrations.AddField) and unique_default_sql(one.field) for one in migration.operations)
-            if not getattr(migration, QUESTION, ""):
+            if migration in of_keys or not getattr(migration, QUESTION, ""):
                 self._plan(migration, state, renames)
             planned = self._planned.get(str(migration), Planned())
             self.lacks_needed_steps |= bool(renames) and not planned.is_deferred
@@ -68,12 +70,15 @@ class Drafts:
             )
 
     def command_for_question(self, migration: Any, rules: Sequence[str]) -> str:
-        """What to append to the hint for a migration that needs a decision."""
+        """The hint with the command that answers its question, if there is one."""
         if not self._is_supported or not rules or not _ANSWERABLE.issuperset(rules) or obstacle(migration):
             return ""
         if "change-type" in rules:
-            return f"\nhint: To set the stage and change the type without blocking writes, run: manage.py syzygysplit {migration} --stage STAGE"
-        return f"\nhint: To rename the column while both releases work, run: manage.py syzygysplit {migration}"
+            return (
+                f"STAGE is {CHOICE}. "
+                f"To set the stage and change the type without blocking writes, run: manage.py syzygysplit {migration} --stage STAGE"
+            )
+        return f"To rename the column while both releases work, run: manage.py syzygysplit {migration}"
 
     def _pair(self, new: Sequence[Any]) -> List[Any]:
         """Returns the renames."""

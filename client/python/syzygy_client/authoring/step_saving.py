@@ -7,7 +7,8 @@ import re
 from contextlib import suppress
 from typing import Any, Iterator, Mapping, Optional, Sequence, Tuple
 
-from ..base.text_files import edit_text
+from ..base.text_files import edit_text, read_text
+from ..judging.branching import shown_dependencies
 from ..online.binding import with_binding
 from ..online.engine import Refused
 from ..online.planning import Planned
@@ -39,6 +40,15 @@ def set_attributes(path: str, attributes: Mapping[str, Optional[str]]) -> None:
 def add_dependencies(path: str, keys: Sequence[Tuple[str, str]]) -> None:
     """Raises :class:`Refused` unless the migration's dependencies are a list display."""
     edit_text(path, lambda source: _with_dependencies(source, keys))
+
+
+def replace_dependency(path: str, old: Tuple[str, str], new: Sequence[Tuple[str, str]]) -> bool:
+    """False, and nothing is changed, unless the file has `old` exactly once, as a tuple of two literals."""
+    written = re.compile(r"""\(\s*["']{}["']\s*,\s*["']{}["']\s*,?\s*\)""".format(*map(re.escape, old)))
+    if len(written.findall(read_text(path))) != 1:
+        return False
+    edit_text(path, lambda source: written.sub(lambda _: shown_dependencies(new), source))
+    return True
 
 
 def add_comments(path: str, comments: Sequence[str]) -> None:

@@ -17,19 +17,20 @@ from ..analysis.on_delete import Deletes, changes_relations
 from ..analysis.stage.config import Key, parse_stage
 from ..analysis.stage.fields import null_note
 from ..analysis.stage.operations import advance
-from ..analysis.stage.verdict import UNKNOWN_EFFECT, Kind, Verdict
-from ..judging.findings import Finding
+from ..analysis.stage.verdict import BREAKS, UNKNOWN_EFFECT, Kind, Verdict
+from ..judging.branching import Branching
+from ..judging.findings import Finding, only_late_advice
 from ..judging.inference import GENERATED, QUESTION, Inference, Origin, keeping_names
 from ..judging.losses import Loss
 from ..judging.order import order_advice
 from ..judging.reviewer import Reviewer
-from ..judging.temporary_defaults import TemporaryDefaults
 from ..judging.waiting import deferred
 from ..online.steps_file import source_path
 from ..stages import Stage
 from .asking import Interview
 from .halves import AskDefault, Finish, Halves
 from .renames import Changes
+from .replaced_keys import Replacements, add_keys_first
 from .split import Staged, split, state_after
 from .step_drafts import Drafts
 from .step_saving import add_comments, remove_steps
@@ -43,6 +44,7 @@ RENAME_CHOICES = [
     "Quit, and set db_column in the model, if only the code needs the new name. The table stays unchanged.",
     "Rename the column, if the database needs the new name too. The migration copies every row.",
 ]
+_ABOUT_KEYS = ("drop-unique", "new-unique")
 _ATTRIBUTES = ("stage", GENERATED, QUESTION, "finishes", "finished_by")
 
 
@@ -72,11 +74,19 @@ class SplitsMigrations(BaseCommand):
             self._settle(self.interview.questions([migration for (migration,) in changes.values()]))
             return changes
         ask_default = lru_cache(maxsize=None)(self._ask_default)
-        staged, renames = self._split(changes, inference, before, ask_default)
+        replacements = add_keys_first(changes, before)
+        for model in replacements.gaps:
+            self.stderr.write(
+                f"warning: {model} loses a unique key before it gets the new one, because another app's migration must run in between.\n"
+                "hint: To keep duplicates out, delete the new migrations. Run makemigrations for the new key and its fields, and then for the rest."
+            )
+        implied = [operation for operation in replacements.implied if operation not in replacements.swaps]
+        self.interview.note_implied(implied)
+        staged, renames = self._split(changes, inference, before, ask_default, replacements, implied)
         self._offer_to_keep_names(renames)
         questions = self.interview.questions([one.migration for one in staged])
         if early_keys := self.interview.early_keys(questions):
-            staged, _ = self._split(changes, inference, before, ask_default, early_keys)
+            staged, _ = self._split(changes, inference, before, ask_default, replacements, [*implied, *early_keys])
             questions = self.interview.questions([one.migration for one in staged])
         self._settle(questions)
         result: Changes = {app: [] for app in changes}
@@ -89,29 +99,37 @@ class SplitsMigrations(BaseCommand):
 
     def branched(self, changes: Changes) -> Changes:
         """The migrations to write for those of ``--empty``."""
-        defaults = TemporaryDefaults(Inference(MigrationLoader(None, ignore_no_migrations=True), connections[DEFAULT_DB_ALIAS]))
+        branching = Branching(Inference(MigrationLoader(None, ignore_no_migrations=True), connections[DEFAULT_DB_ALIAS]))
         result: Changes = {}
         for app, (empty,) in changes.items():
-            result[app], avoided = defaults.branched(empty)
+            result[app], avoided = branching.branched(empty)
             if avoided:
                 self.stderr.write(
-                    f"note: {empty} does not wait for {', '.join(map('.'.join, avoided))}, where temporary defaults are dropped, so it can "
-                    'fill the new fields with stage = "pre_deploy". Such a fill misses the rows that old code writes, changes or deletes '
-                    "later, so syzygylint then asks about those (missed-writes).\n"
-                    "hint: To alter, rename or remove those fields instead, delete the new files, and rerun this command with --no-split."
+                    f"note: {empty} does not wait for the removals in {', '.join(map('.'.join, avoided))}, so it can have "
+                    'stage = "pre_deploy". A pre-deploy fill misses the rows that old code writes, changes or deletes later, so syzygylint '
+                    "then asks about those (missed-writes).\n"
+                    "hint: If it must run after those migrations, or alters the same fields, delete the new files, and rerun this command "
+                    "with --no-split."
                 )
         return result
 
     def _split(
-        self, changes: Changes, inference: Inference, before: ProjectState, ask_default: AskDefault, early_keys: Sequence[Any] = ()
+        self,
+        changes: Changes,
+        inference: Inference,
+        before: ProjectState,
+        ask_default: AskDefault,
+        replacements: Replacements,
+        early_keys: Sequence[Any],
     ) -> Tuple[List[Staged], List[Any]]:
         """First tries the division that relies on online steps. Also returns the renames that those bridge."""
         for online in (True, False) if Drafts.are_possible(inference.connection) else (False,):
-            staged = split(changes, inference, ask_default, self.migration_name or "", online, early_keys)
+            staged = split(changes, inference, ask_default, self.migration_name or "", online, early_keys, replacements)
             for one in staged:
                 vars(one.migration).update(dict.fromkeys(("stage", GENERATED), one.stage.value) if one.stage else {QUESTION: one.question})
             renames = [one.rename for new in staged for one in new.migration.operations if isinstance(one, Finish)]
-            self.drafts = Drafts([one.migration for one in staged], before, inference.connection, online)
+            of_keys = [one.migration for one in staged if one.asked and all(asked.rule in _ABOUT_KEYS for asked in one.asked)]
+            self.drafts = Drafts([one.migration for one in staged], before, inference.connection, online, of_keys)
             if not self.drafts.lacks_needed_steps:
                 return staged, renames
         return staged, []
@@ -181,13 +199,24 @@ class SplitsMigrations(BaseCommand):
 
     def _warn_about(self, new: Staged, staged: List[Staged]) -> None:
         if new.question:
-            finding = Finding((new.migration.app_label, new.migration.name), Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question)
+            key = (new.migration.app_label, new.migration.name)
+            only_late = only_late_advice(self.interview.inference_with([one.migration for one in staged]), key) if not new.waits_for else ""
+            finding = Finding(key, Origin.INFERENCE, -1, UNKNOWN_EFFECT, new.question, only_late)
             command = self.drafts.command_for_question(new.migration, [one.rule for one in new.asked])
-            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {keeping_names(new.asked)}{finding.hint()}{command}")
+            # Where steps exist, the linter rejects a mere stage.
+            hint = keeping_names(new.asked) + (command or f"{finding.hint()}{_accepting(new.asked)}")
+            self.stderr.write(f"warning: {new.migration} {finding.summary()}.\nhint: {hint}")
         for key in new.waits_for:
             inference = self.interview.inference_with([one.migration for one in staged])
             hint = order_advice(inference, (new.migration.app_label, new.migration.name), key).text
             self.stderr.write(f"warning: {new.migration} must run after {'.'.join(key)}, which is post-deploy.\nhint: {hint}")
+
+
+def _accepting(asked: Sequence[Verdict]) -> str:
+    """What the linter needs besides a stage. A field that becomes nullable until its removal needs nothing."""
+    rules = sorted({verdict.rule for verdict in asked if verdict.rule in BREAKS} - {"drop-not-null-column"})
+    comment = f"# syzygy:ignore-file {', '.join(rules)} because REASON"
+    return f" Either stage breaks a release, so also add this comment: {comment}" if rules else ""
 
 
 def _related_apps(state: ProjectState) -> Set[str]:

@@ -17,6 +17,7 @@ _DISSOLVED = ("changed", "dropped", "lint", "observed", "rows", "take_back")
 _RETIRED = {
     "heartbeat": "Heartbeat",
     "lock_wait": "BRIEF_SHARE",
+    "stages.order": "misordered",
     "stages.temporary_defaults": "MISSED_ROWS",
     "step_guard": "BEATS_PER_LEASE",
     "table_locks": "upgraded_tables",
@@ -137,7 +138,8 @@ _MOVED = {
     "stages.reviewer": "judging.reviewer",
     "stages.split": "authoring.split",
     "stages.sql": "judging.run_sql",
-    "stages.temporary_defaults": "judging.temporary_defaults",
+    "stages.temporary_defaults": "judging.branching",
+    "judging.temporary_defaults": "judging.branching",
     "stages.verdict": "analysis.stage.verdict",
     "stages.waiting": "judging.waiting",
     "stages.writing": "authoring.writing",

@@ -1,7 +1,7 @@
 """The names of 0.6.0 that the package no longer uses."""
 
 import threading
-from typing import AbstractSet, Callable, List, Optional, Sequence
+from typing import AbstractSet, Any, Callable, Iterator, List, Optional, Sequence, Tuple
 
 from ..analysis.sql.table_locks import TableLock, upgrades
 
@@ -13,6 +13,13 @@ MISSED_ROWS = "A pre-deploy fill misses the rows that old code writes afterwards
 def upgraded_tables(held: AbstractSet[TableLock], wanted: Sequence[TableLock]) -> List[str]:
     """The tables that are locked against writes, and are now to be locked against reads too."""
     return sorted({lock.name for lock in upgrades(held, wanted)})
+
+
+def misordered(inference: Any, release: AbstractSet[Tuple[str, str]]) -> Iterator[Tuple[Tuple[str, str], Tuple[str, str]]]:
+    """The pre-deploy migrations of a release that wait for a post-deploy one of it, each with that one."""
+    from ..applying.pre_deploy import foresee  # the other names work without Django
+
+    return iter(foresee(inference, release).blocked.items())
 
 
 class Heartbeat:

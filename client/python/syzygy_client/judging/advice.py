@@ -22,8 +22,11 @@ _FOREIGN_KEY = (
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (ForEachRow, atomic = False), switch reads to the new field, then remove the old one."
+LOSES_EDITS = "any manual edits would be lost, so keep a copy"  # for advice that deletes a migration
 _EARLIER = "and run makemigrations. Then make the removal again; both ship in one release."
-_UNENFORCE = f"To drop the key before the deployment, delete this migration, restore the field with db_constraint=False, {_EARLIER}"
+_UNENFORCE = (
+    f"To drop the key before the deployment, delete this migration ({LOSES_EDITS}), restore the field with db_constraint=False, {_EARLIER}"
+)
 BATCHES = "In a migration with atomic = False, use ForEachRow from syzygy_client.operations, or RunPython with a loop that calls update() for a few thousand rows at a time. Keep the stage; each batch commits separately."
 LOCK_OTHER_ROWS = "ForEachRow locks only the row that it passes. Read any other row with select_for_update(), or let the database compute its new values, with update() and F()."
 _LOCK_ROWS = """\
@@ -50,11 +53,11 @@ INSTEAD: Dict[str, str] = {
     "dropped-table-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
     "dropped-column-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
     "late-cascade": (
-        "To drop the key before the deployment, delete this migration, restore the field with on_delete=DO_NOTHING and db_constraint=False, "
+        f"To drop the key before the deployment, delete this migration ({LOSES_EDITS}), restore the field with on_delete=DO_NOTHING and db_constraint=False, "
         f'{_EARLIER} Set stage = "pre_deploy" in the first migration. Old code\'s deletes then leave those rows behind.'
     ),
     "dropped-column-default": (
-        f"To drop the key before the deployment, delete this migration, restore the field without its unique key, {_EARLIER} "
+        f"To drop the key before the deployment, delete this migration ({LOSES_EDITS}), restore the field without its unique key, {_EARLIER} "
         'Set stage = "pre_deploy" in the migration that drops the key. Old code\'s upserts on that key then fail.'
     ),
     "late-key-action": 'If old code satisfies the key, set stage = "pre_deploy". Otherwise ship the key one release before the code that relies on it.',
@@ -76,7 +79,7 @@ INSTEAD: Dict[str, str] = {
         "For a rename, change only the name, so that makemigrations detects it. To move the values, write both places and copy "
         "post-deploy, and remove the source in a later release."
     ),
-    "late-unique": "If new code needs the key, ship the key one release earlier, or generate the migration again and choose pre-deploy at the prompt.",
+    "late-unique": f"If new code needs the key, ship the key one release earlier, or generate the migration again ({LOSES_EDITS}) and choose pre-deploy at the prompt.",
     "new-unique": "Run it after the deployment, when all code satisfies it. To build the index earlier, use RunSQL with CREATE UNIQUE INDEX CONCURRENTLY, atomic = False.",
     "unique-scan": (
         "atomic = False, RunSQL with CREATE UNIQUE INDEX CONCURRENTLY and ALTER TABLE … ADD CONSTRAINT … UNIQUE USING INDEX, and AlterField or AddConstraint as its "

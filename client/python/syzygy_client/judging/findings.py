@@ -18,12 +18,13 @@ from .advice import INSTEAD, rules_of
 from .inference import GENERATED, QUESTION, Inference, Origin, regenerating
 from .reviewer import Reviewer
 from .run_sql import sql_of
+from .waiting import deferred
 
 _REMOVING_SQL = re.compile(r"(?i)\bDROP\s+(?:TABLE|COLUMN)\b|\bALTER\s+TABLE\b[^;]*\bRENAME\b")
 _ASKED = "stage-question"
 _STALE_FILL = "stale-fill"
 _WHEN = {Kind.PRE_DEPLOY: "before the deployment", Kind.POST_DEPLOY: "after the deployment"}
-_CHOICE = '"pre_deploy" if old code can live with that, or "post_deploy" if new code can work without it'
+CHOICE = '"pre_deploy" if old code can live with that, or "post_deploy" if new code can work without it'
 
 
 class Finding(NamedTuple):
@@ -55,7 +56,7 @@ class Finding(NamedTuple):
             return "Fill those rows before the post-deploy stage, or in a post-deploy migration before this one."
         if is_third_party(self.key[0]):
             return (
-                f'Add "{".".join(self.key)}" to {OVERRIDE}, with {_CHOICE}. If neither can, stop the old release and run migrate without '
+                f'Add "{".".join(self.key)}" to {OVERRIDE}, with {CHOICE}. If neither can, stop the old release and run migrate without '
                 "--pre-deploy."
             )
         if self.breaks:
@@ -63,7 +64,19 @@ class Finding(NamedTuple):
             return f"{fix} To accept it, add this comment to the migration: # syzygy:ignore-file {self.rule} because REASON"
         if self.origin is Origin.MAKEMIGRATIONS:
             return f"If its stage is still right, delete the line that sets {GENERATED}."
-        return f"Set stage in its class: {_CHOICE}."
+        return self.advice or f"Set stage in its class: {CHOICE}."
+
+
+def only_late_advice(inference: Inference, key: Key) -> str:
+    """The hint for a question that "pre_deploy" cannot answer, because the migration follows a post-deploy one. Otherwise empty."""
+    reasons = deferred(inference)
+    blockers = sorted(reason for parent in inference.graph.node_map[key].parents for reason in reasons.get(parent.key, ()))
+    if not blockers:
+        return ""
+    return (
+        f'If new code can work without it, set stage = "post_deploy" in its class. It must run after {".".join(blockers[-1])}, which is '
+        "post-deploy. Otherwise, deploy it in a later release than that one."
+    )
 
 
 def review_each(inference: Inference, keys: AbstractSet[Key]) -> List[Finding]:
@@ -147,7 +160,7 @@ def _of_whole(inference: Inference, migration: Any, stage: Kind) -> Iterator[Tup
     """The question that makemigrations left in the file, and the SQL, unless it decided the stage or the author did."""
     key, sql = _key(migration), sql_of(migration)
     if getattr(migration, QUESTION, None):
-        yield -1, ambiguous(str(getattr(migration, QUESTION)), _ASKED)
+        yield -1, ambiguous(str(getattr(migration, QUESTION)), _ASKED)._replace(advice=only_late_advice(inference, key))
     if not sql or inference.origin(key) in (Origin.AUTHOR, Origin.INFERENCE):
         return
     verdict = inference.of_sql(key)

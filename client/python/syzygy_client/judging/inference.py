@@ -18,7 +18,7 @@ from ..analysis.stage.config import OVERRIDE, Config, Key, enabled, is_third_par
 from ..analysis.stage.operations import Judge
 from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambiguous, combine, given, pre
 from ..base.program import Failed
-from .advice import INSTEAD
+from .advice import INSTEAD, LOSES_EDITS
 from .data_code import writes_rows
 from .run_sql import judge_sql, sql_of
 
@@ -66,7 +66,9 @@ def keeping_names(verdicts: Sequence[Verdict]) -> str:
     advice = list(dict.fromkeys(one.advice for one in verdicts if one.advice))
     ways = [way for rule, way in _KEEPING_NAME.items() if any(one.rule == rule and not one.advice for one in verdicts)]
     if ways:
-        advice.append(f"To keep both releases working, delete the generated migrations, {', '.join(ways)}, and rerun makemigrations.")
+        advice.append(
+            f"To keep both releases working, delete the generated migrations ({LOSES_EDITS}), {', '.join(ways)}, and rerun makemigrations."
+        )
     return f"{' '.join(advice)} Otherwise: " if advice else ""
 
 
@@ -81,8 +83,8 @@ def regenerating(migration: Any, rule: str) -> str:
     if rule not in _SOLVED_BY_SPLITTING or not (is_plain and enabled()) or migration.replaces or is_third_party(migration.app_label):
         return ""
     return (
-        "If the migration is not deployed, write it again: delete it, move away any migrations that depend on it, and run python manage.py "
-        "makemigrations, which divides the change into stages. Otherwise: "
+        f"If the migration is not deployed, write it again: delete it ({LOSES_EDITS}), move away any migrations that depend on it, and run "
+        "python manage.py makemigrations, which divides the change into stages. Otherwise: "
     )
 
 

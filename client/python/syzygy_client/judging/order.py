@@ -1,14 +1,15 @@
-"""A pre-deploy migration that must run after a pending post-deploy one: what ``makemigrations``, ``check``, the linter and ``migrate`` advise."""
+"""Divides a plan between the stages, and advises on a pre-deploy migration that must run after a pending post-deploy one."""
 
-from typing import AbstractSet, Dict, Iterator, NamedTuple, Optional, Tuple
+from typing import AbstractSet, Dict, Iterable, Iterator, List, NamedTuple, Optional, Tuple
 
 from ..analysis.stage.config import Key, is_third_party
-from ..analysis.stage.verdict import Kind
+from ..analysis.stage.verdict import Kind, Verdict
 from ..operations import CreateIfMissing
+from .advice import LOSES_EDITS
+from .branching import Branching
 from .history import Change, Stored, history_of
-from .inference import Inference
+from .inference import GENERATED, Inference
 from .take_back_advice import TAKE_BACK, pausing
-from .temporary_defaults import TemporaryDefaults
 from .waiting import deferred
 
 
@@ -17,8 +18,37 @@ class Advice(NamedTuple):
     is_specific: bool = False  # it is not to ship two releases, so nothing about finishing the first may be added to it
 
 
-def order_advice(inference: Inference, key: Key, blocker: Key, pending: AbstractSet[Key] = frozenset()) -> Advice:
-    """`pending` is empty if no database tells which migrations are."""
+class Division(NamedTuple):
+    """Of a plan, by ``migrate --pre-deploy``. Whatever is in neither part waits for the post-deploy stage, or is ambiguous."""
+
+    early: List[Key]
+    blocked: Dict[Key, Key]  # each pre-deploy migration that cannot run, with the post-deploy one before it
+
+
+def divide(inference: Inference, plan: Iterable[Tuple[Key, bool, Verdict]]) -> Division:
+    """`plan`: each migration in order, with whether it is reverted, and its stage in that direction."""
+    division = Division([], {})
+    held_by: Dict[Key, Key] = {}  # for each skipped migration, the post-deploy one that it waits for
+    for key, backward, verdict in plan:
+        node = inference.graph.node_map[key]
+        blocker = next((held_by[one.key] for one in sorted(node.children if backward else node.parents) if one.key in held_by), None)
+        if verdict.kind is Kind.AMBIGUOUS:
+            continue
+        if verdict.kind is Kind.POST_DEPLOY:
+            held_by[key] = key
+        elif blocker is None:
+            division.early.append(key)
+        elif verdict.kind is Kind.EITHER:
+            held_by[key] = blocker
+        else:
+            division.blocked[key] = blocker
+    return division
+
+
+def order_advice(
+    inference: Inference, key: Key, blocker: Key, pending: AbstractSet[Key] = frozenset(), ship_together: bool = False
+) -> Advice:
+    """`pending` is empty if no database tells which migrations are. Unless they are known to `ship_together`, the blocker may have shipped."""
     graph = inference.graph
     before = set(graph.forwards_plan(blocker)).intersection(deferred(inference))
     text = keeping_values(inference, pending or before, None if pending else key)
@@ -28,8 +58,19 @@ def order_advice(inference: Inference, key: Key, blocker: Key, pending: Abstract
             f"{'.'.join(blocker)} is running, apply it from these files: python manage.py migrate {' '.join(blocker)} --ignore-gate"
         )
     if not text and not is_third_party(key[0]):
-        text = TemporaryDefaults(inference).advice(key, blocker)
-    return Advice(text or f"Ship {'.'.join(blocker)} in an earlier release, and finish its post-deploy stage first.", bool(text))
+        text = Branching(inference).advice(key, blocker)
+    return Advice(text or _waiting_advice(inference, key, blocker, ship_together), bool(text))
+
+
+def _waiting_advice(inference: Inference, key: Key, blocker: Key, ship_together: bool) -> str:
+    name, its_name = ".".join(key), ".".join(blocker)
+    if ship_together:
+        text = f"Ship {its_name} in an earlier release, and finish its post-deploy stage first."
+    else:
+        text = f"Deploy {name} only when production has applied {its_name}. The two cannot be in one release."
+    if is_third_party(key[0]) or hasattr(inference.graph.nodes[key], GENERATED):
+        return text
+    return f'{text} If new code can work without {name}, avoid the wait with stage = "post_deploy".'
 
 
 def keeping_values(inference: Inference, keys: AbstractSet[Key], added_by: Optional[Key] = None) -> str:
@@ -39,7 +80,7 @@ def keeping_values(inference: Inference, keys: AbstractSet[Key], added_by: Optio
             return (
                 f"{'.'.join(drop.at.key)} drops {drop.label}, and {'.'.join(addition.at.key)} adds it again without its values. "
                 f"{pausing()}\nhint: If only the name is the same, choose another name. To take back the removal and keep the values, "
-                f"delete {'.'.join(addition.at.key)} and the migrations that depend on it, and run: {TAKE_BACK}"
+                f"delete {'.'.join(addition.at.key)} and the migrations that depend on it ({LOSES_EDITS}), and run: {TAKE_BACK}"
             )
     return ""
 
@@ -53,20 +94,3 @@ def _added_again(inference: Inference, keys: AbstractSet[Key]) -> Iterator[Tuple
         if drop.discards_values(keys) and not drop.stored.is_generated and not is_third_party(drop.at.key[0]):
             later = (one for one in history.additions if one.at.order > drop.at.order and one.at.key != drop.at.key)
             yield from ((drop, one) for one in later if place(one.stored) == place(drop.stored))
-
-
-def misordered(inference: Inference, release: AbstractSet[Key]) -> Iterator[Tuple[Key, Key]]:
-    """The pre-deploy migrations of a release that wait for a post-deploy one of it, each with that one. No old code uses a new app."""
-    in_use = {app for app, _ in set(inference.graph.nodes) - release}
-    held_by: Dict[Key, Key] = {}
-    for key in ((one.app_label, one.name) for one in inference.ordered):
-        if key not in release:
-            continue
-        kind = inference.verdict(key).kind
-        blocker = next((held_by[one.key] for one in sorted(inference.graph.node_map[key].parents) if one.key in held_by), None)
-        if kind is Kind.POST_DEPLOY and key[0] in in_use:
-            held_by[key] = key
-        elif blocker and kind is Kind.EITHER:
-            held_by[key] = blocker
-        elif blocker and kind is Kind.PRE_DEPLOY:
-            yield key, blocker

@@ -4,7 +4,7 @@ The files do not say which post-deploy migrations have run. Each is assumed to b
 SYZYGY_STAGES_AFTER covers it.
 """
 
-from typing import Any, Dict, Iterable, List, Set
+from typing import AbstractSet, Any, Dict, Iterable, List, Set
 
 from django.db.migrations.state import ProjectState
 
@@ -27,6 +27,17 @@ def deferred(inference: Inference) -> Dict[Key, Set[Key]]:
     return reasons
 
 
+def may_be_waiting(inference: Inference, new: AbstractSet[Key] = frozenset()) -> Dict[Key, Set[Key]]:
+    """Those of :func:`deferred` that no shipped pre-deploy migration depends on. The `new` migrations have not shipped, and are left out."""
+    reasons = {key: why for key, why in deferred(inference).items() if key not in new}
+    for migration in reversed(inference.ordered):
+        node = inference.graph.node_map[migration.app_label, migration.name]
+        is_first = not any(parent.key[0] == migration.app_label for parent in node.parents)
+        if is_first or any(child.key not in reasons and child.key not in new for child in node.children):
+            reasons.pop(node.key, None)
+    return reasons
+
+
 def unfinished_footprints(migration: Any, state: ProjectState, connection: Any) -> List[Footprint]:
     """Of the operations whose online steps may end after the deployment. `state` is the one before the migration."""
     judge, app, found = Judge(state.clone(), connection), migration.app_label, []
@@ -42,12 +53,7 @@ class Waiting:
 
     def __init__(self, inference: Inference) -> None:
         self._graph, self._connection = inference.graph, inference.connection
-        self.reasons = deferred(inference)
-        for migration in reversed(inference.ordered):
-            node = self._graph.node_map[migration.app_label, migration.name]
-            is_first = not any(parent.key[0] == migration.app_label for parent in node.parents)
-            if is_first or any(child.key not in self.reasons for child in node.children):
-                self.reasons.pop(node.key, None)
+        self.reasons = may_be_waiting(inference)
         self.state = inference.empty_state()
         self._footprints: Dict[Key, List[Footprint]] = {key: [] for key in self.reasons}
         for migration in inference.ordered:

@@ -17,8 +17,10 @@ from .names import AssumedName
 
 PLACEHOLDER = "syzygy_default_"  # begins the text that stands for the value of a callable default
 _NAME_BYTES = 63
-_CREATE_INDEX = re.compile(r'^CREATE (?:UNIQUE )?INDEX ("[^"]+")')
+# A unique key with a condition is an index, and one without is a constraint, which takes its name from its index.
+_CREATE_INDEX = re.compile(r'^(?:CREATE (?:UNIQUE )?INDEX|ALTER TABLE \S+ ADD CONSTRAINT(?= "[^"]+" UNIQUE)) ("[^"]+")')
 _DROP_INDEX = re.compile(r'^DROP INDEX IF EXISTS ("[^"]+")')
+_DROP_NEW_INDEX = re.compile(r'^(?:DROP INDEX IF EXISTS|ALTER TABLE \S+ DROP CONSTRAINT) ("[^"]+")')
 _SET_CONSTRAINTS = re.compile(r"^SET CONSTRAINTS \S+ IMMEDIATE; |; SET CONSTRAINTS \S+ IMMEDIATE(?=;$)")
 
 
@@ -80,7 +82,7 @@ def down_of(parts: Sequence[OperationSql], new_indexes: Dict[str, str]) -> Optio
     if any(part.down is None for part in parts):
         return None
     statements = (_SET_CONSTRAINTS.sub("", sql) for part in reversed(parts) for sql in part.down or ())
-    return "\n".join(_renamed(statements, _DROP_INDEX, new_indexes))
+    return "\n".join(_renamed(statements, _DROP_NEW_INDEX, new_indexes))
 
 
 def default_literals(migration: Any, state: ProjectState, connection: Any) -> Dict[str, str]:

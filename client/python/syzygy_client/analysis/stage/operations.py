@@ -199,9 +199,10 @@ def _judge_model_rename(app: str, model: str, state: ProjectState) -> Verdict:
         return EITHER if state.models[app, model].options.get("db_table") else verdict
     return verdict._replace(
         advice=f"The obstacle is a many-to-many relation: even with db_table, Django renames {', and '.join(joins)}. To keep both releases "
-        "working, undo the rename and delete its generated migrations. Give each such field an explicit through model whose db_table and "
-        "db_column keep those names, run makemigrations --no-split, and wrap the new operations in "
-        "migrations.SeparateDatabaseAndState(state_operations=[...]). Then rename the model, and keep its table in db_table."
+        "working, undo the rename and delete its generated migrations (any manual edits would be lost, so keep a copy). Give each such "
+        "field an explicit through model whose db_table and db_column keep those names, run makemigrations --no-split, and wrap the new "
+        "operations in migrations.SeparateDatabaseAndState(state_operations=[...]). Then rename the model, and keep its table in "
+        "db_table."
     )
 
 

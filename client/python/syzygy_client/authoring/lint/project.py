@@ -5,11 +5,11 @@ import os
 import re
 import tempfile
 from functools import cached_property
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import AbstractSet, Any, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
 
 from django.apps import apps
 from django.db import DEFAULT_DB_ALIAS, connections
-from django.db.migrations import CreateModel, RunPython, RunSQL
+from django.db.migrations import AddConstraint, CreateModel, RemoveConstraint, RunPython, RunSQL
 from django.db.migrations.exceptions import NodeNotFoundError
 
 from ...analysis.forecast import uses_transaction
@@ -20,17 +20,21 @@ from ...analysis.python.run_python import Finding as CodeFinding
 from ...analysis.python.run_python import look_at, look_at_saves
 from ...analysis.stage.config import enabled, is_third_party
 from ...analysis.stage.verdict import Kind
+from ...applying.pre_deploy import foresee
+from ...applying.skipped_steps import why_never_finished
 from ...base.program import Failed, run
 from ...base.tenants_backend import for_all_schemas
 from ...database.dropped import config as copy_config
 from ...judging.advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, as_doubt, for_django, rule_of_operation, rules_of
+from ...judging.branching import Branching, shown_dependencies
 from ...judging.checks import applied_in
 from ...judging.findings import review_in
-from ...judging.inference import Inference, Origin, regenerating
+from ...judging.inference import GENERATED, QUESTION, Inference, Origin, regenerating
 from ...judging.lingering_keys import LINGERING_RULES
 from ...judging.losses import LATE_KEY, MISSED, SHARED_DEFAULT, Loss, of_each_fill, of_release, of_unknown_releases
 from ...judging.marked_backfills import backfill_advice, is_batched, marked_operations
-from ...judging.order import misordered, order_advice
+from ...judging.order import order_advice
+from ...judging.waiting import may_be_waiting
 from ...online.binding import StaleSteps, stale_steps
 from ...online.engine import LOCK_GROUPS
 from ...online.migration import is_written_atomic
@@ -44,6 +48,8 @@ from .state_only import abandoned_columns
 DIALECTS = ("postgresql", "sqlite")
 MYSQL = "mysql"  # the program cannot read its SQL, so only the operations are judged
 NOT_OF_DJANGO = ("drop-cascade=off", "no-way-back=off")  # Django adds CASCADE itself, and reversibility is read from the operations
+_MAY_WAIT = OWN["stage-order"]._replace(severity="warning", why="migrate --pre-deploy refuses the release until that migration is applied.")
+_MAY_OVERTAKE = OWN["stage-order"]._replace(severity="warning", why="Databases can apply the two migrations in either order.")
 
 
 class _File(NamedTuple):
@@ -74,7 +80,8 @@ class Project:
             raise Failed(str(error)) from None
         self.inference = Inference(self.loader, self.connection, self.program) if enabled() else None
         self.staged = apps.is_installed("syzygy") or self.inference is not None
-        self.levels: Dict[str, str] = {}
+        self.levels: Dict[str, str] = {"late-default-drop": "off"}  # new code writes every field that has no db_default in its model
+        self.edited: Dict[Key, Optional[Set[int]]] = {}  # see selection.choose()
         self.find_crossing: Callable[[Any], Optional[Tuple[int, str, str]]] = lambda migration: None  # see tenants.boundary
         self._sources: Dict[Key, Source] = {}
         for name in options.get("exclude_migration_tests") or []:
@@ -112,7 +119,7 @@ class Project:
             self._judge_operations(report, {key: stages[key] for key in wanted})
         for key in wanted:
             self._look_at_python(report, key, written[key])
-        self._judge_order(report, wanted)
+        self._judge_plan(report, wanted)
         self._judge_tenants(report, wanted)
         losses = [(one, one.answer_in(self.source(one.key))) for one in self._losses(wanted)]
         for ignore in (answer for _, answer in losses if answer):
@@ -127,7 +134,7 @@ class Project:
         for finding in report.findings:
             if finding.severity == "warning" and strict is not None and (not strict or finding.rule in strictly):
                 finding.severity = "error"
-        report.findings = [finding for finding in report.findings if finding.severity != "off"]
+        report.findings = [finding for finding in report.findings if finding.severity != "off" and self._is_edited(finding)]
         self._unify_advice(report, {(".".join(loss.key), loss.operation) for loss, _ in losses if loss.needs_only_steps})
         report.put_in_order({".".join(key): number for number, key in enumerate(plan)})
         return report
@@ -276,7 +283,7 @@ class Project:
         batched = {key for key in wanted if steps[key] and marked_operations(self.loader.graph.nodes[key])}
         found = [(keys[os.path.basename(one["file"])], one) for one in told["findings"]]
         for key, one in found + self._backfill_obstacles(batched, stages, flags):
-            if _avoided_by(steps[key], one, stages[key]) or (steps[key] and self._concerns_new_model(key, one["rule"])):
+            if _avoided_by(steps[key], one, stages[key]):
                 continue
             operations, lines = files[key].operations, files[key].text.split("\n")
             operation = operations.get(one["line"], -1)
@@ -294,7 +301,7 @@ class Project:
                 continue
             in_python = _renumbered(one["message"], operations, self.source(key))
             safe = for_django(one["safe"])
-            self._add(
+            finding = self._add(
                 report,
                 key,
                 one["rule"],
@@ -305,6 +312,8 @@ class Project:
             )
             if one.get("ignoredBecause") is not None:
                 report.findings[-1].ignored = one["ignoredBecause"]
+            if (steps[key] and self._concerns_new_model(key, one["rule"])) or self._is_answered_by_stage(key, one["rule"]):
+                finding.severity = "off"  # still found, so that an ignore comment counts as used
 
     def _run_linter(self, names: List[str], flags: List[str], directory: str) -> Any:
         words = ["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags]
@@ -338,16 +347,35 @@ class Project:
         if getattr(migration, "steps", "") and key in self._stale:
             self._add(report, key, "stale-steps", self._stale[key].message())
         try:
-            return load_steps(migration) if getattr(migration, "steps", "") and self.dialect == "postgresql" else None
+            steps = load_steps(migration) if getattr(migration, "steps", "") and self.dialect == "postgresql" else None
         except StepsError as error:
             self._add(report, key, "stale-steps", str(error).partition("\n")[0])
             return None
+        if steps and self._is_release and (unfinished := why_never_finished(self.loader, migration)):
+            why, hint = unfinished
+            self._add(report, key, "stale-steps", f"its post-deploy steps will not run, because {why}").safe = hint
+        return steps
 
     def _concerns_new_model(self, key: Key, rule: str) -> bool:
         """makemigrations writes these into a pre-deploy migration only for a model or field of the same release. The steps show that
         the migration was not edited since."""
         is_generated = self.inference is not None and self.inference.origin(key) is Origin.MAKEMIGRATIONS
         return is_generated and rule in ("add-not-null-column", "new-check", "new-foreign-key", "new-unique")
+
+    def _is_answered_by_stage(self, key: Key, rule: str) -> bool:
+        """makemigrations asks for the stage of a dropped unique key, and so of a key that takes its name."""
+        if self.inference is None or self.inference.origin(key) is not Origin.AUTHOR:
+            return False
+        operations = self.loader.graph.nodes[key].operations
+        dropped = {one.name for one in operations if isinstance(one, RemoveConstraint)}
+        added = [one.constraint.name for one in operations if isinstance(one, AddConstraint)]
+        only_swaps = bool(added) and dropped.issuperset(added) and len(operations) == len(dropped) + len(added)
+        return rule == "drop-unique" or (rule == "new-unique" and only_swaps)
+
+    def _is_edited(self, finding: Finding) -> bool:
+        app, _, name = finding.migration.partition(".")
+        operations = self.edited.get((app, name))
+        return operations is None or finding.operation < 0 or finding.operation in operations
 
     def _advice(self, key: Key, rule: str, known: Rule) -> str:
         migration, by_hand = self.loader.graph.nodes[key], INSTEAD.get(rule, known.safe)
@@ -449,12 +477,41 @@ class Project:
         """A branch's squashed migration repeats earlier releases."""
         return {key for key in wanted if not (self.options.get("git_commit_id") and self.loader.graph.nodes[key].replaces)}
 
-    def _judge_order(self, report: Report, wanted: Set[Key]) -> None:
-        if self.inference is None or not self._is_release:
+    def _judge_plan(self, report: Report, wanted: Set[Key]) -> None:
+        """Asks the planner of ``migrate --pre-deploy``. On a branch, the post-deploy stage of an earlier release may still be waiting."""
+        inference = self.inference
+        if inference is None or not self._is_release:
             return
-        for key, blocker in misordered(self.inference, self._without_squashes(wanted)):
+        release = self._without_squashes(wanted) - self.edited.keys()
+        waiting = may_be_waiting(inference, release).keys() if self.options.get("git_commit_id") else set()
+        foreseen = foresee(inference, release)
+        for key, blocker in foreseen.blocked.items():
             message = f"the migration is pre-deploy, but must run after {'.'.join(blocker)}, which is post-deploy"
-            self._add(report, key, "stage-order", message).safe = order_advice(self.inference, key, blocker, wanted).text
+            self._add(report, key, "stage-order", message).safe = order_advice(inference, key, blocker, wanted, ship_together=True).text
+        for refusal in foreseen.findings:
+            if not any(one.migration == ".".join(refusal.key) and one.severity == "error" for one in report.findings):
+                rule = rule_of_operation(refusal.rule)._replace(severity="error")
+                self._add(report, refusal.key, refusal.rule, refusal.why, refusal.operation, rule).safe = refusal.hint()
+        # makemigrations has warned about the order of what it wrote.
+        by_hand = sorted(key for key in release if not any(hasattr(inference.graph.nodes[key], name) for name in (GENERATED, QUESTION)))
+        if by_hand:
+            self._judge_branches(report, inference, [key for key in by_hand if key not in foreseen.blocked], release, waiting)
+
+    def _judge_branches(
+        self, report: Report, inference: Inference, by_hand: List[Key], release: Set[Key], waiting: AbstractSet[Key]
+    ) -> None:
+        """These are warnings, because the files do not say whether production has applied the other migration."""
+        blocked, branching = foresee(inference, release, waiting).blocked if waiting else {}, Branching(inference)
+        for key in by_hand:
+            if blocker := blocked.get(key):
+                message = (
+                    f"the migration is pre-deploy, but must run after {'.'.join(blocker)}, which is post-deploy and may still be pending"
+                )
+                self._add(report, key, "stage-order", message, known=_MAY_WAIT).safe = order_advice(inference, key, blocker).text
+            for other in branching.overtaken(key, release | waiting):
+                message = f"the migration does not depend on {'.'.join(other)}, which is post-deploy and changes something that it uses"
+                advice = f"If it must run after that one, add {shown_dependencies([other])} to its dependencies."
+                self._add(report, key, "stage-order", message, known=_MAY_OVERTAKE).safe = advice
 
     def _judge_tenants(self, report: Report, wanted: Set[Key]) -> None:
         """Only what ``migrate`` would refuse. An applied migration needs a later one instead of an edit."""

@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 import sys
-from typing import Any, Callable, Dict, Iterable, List, Set
+from typing import Any, Callable, Dict, Iterable, List, Optional, Set
 
 from django.apps import apps
 from django.db import DatabaseError
@@ -16,9 +16,13 @@ from ...analysis.migration_sql import Key
 from ...analysis.stage.config import is_installed_package
 from ...base.program import Failed
 from ...base.text_files import read_text
+from .edits import edited_operations
 
 
-def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str], None]) -> Set[Key]:
+def choose(
+    loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str], None], edited: Optional[Dict[Key, Optional[Set[int]]]] = None
+) -> Set[Key]:
+    """With ``--since``, `edited` gets the migrations that are older than the branch, each with its edited operations, or None for all."""
     nodes, labels = loader.graph.nodes, options["labels"]
     include, exclude = options.get("include_apps"), options.get("exclude_apps") or []
     for label in sorted(set(include or ()) - set(apps.app_configs)):
@@ -50,7 +54,13 @@ def choose(loader: MigrationLoader, options: Dict[str, Any], warn: Callable[[str
         listed = tuple(os.sep + line for line in _listed(options["include_migrations_from"]))  # from wherever git was asked
         wanted = {key for key in wanted if Source(nodes[key]).absolute.endswith(listed)}
     if options.get("git_commit_id"):
-        wanted &= _of_files(loader, _changed(options.get("project_root_path") or ".", options["git_commit_id"]))
+        branch = _Branch(options.get("project_root_path") or ".", options["git_commit_id"])
+        wanted &= _of_files(loader, branch.changed())
+        paths = {key: os.path.realpath(Source(nodes[key]).absolute) for key in wanted}
+        edits = {key: branch.edited_operations(path) for key, path in paths.items() if path in branch.modified}
+        wanted -= {key for key, operations in edits.items() if operations == set()}
+        if edited is not None:
+            edited.update(edits)
     if options.get("exclude_files"):
         wanted -= _of_files(loader, [], options["exclude_files"])
     return {
@@ -93,26 +103,38 @@ def _listed(path: str) -> List[str]:
         raise Failed(f"--include-migrations-from {path}: {error.strerror}") from None
 
 
-def _changed(root: str, revision: str) -> List[str]:
-    """Since the branch left it, whether committed or not."""
+class _Branch:
+    """What has changed since the branch left a revision, whether committed or not."""
 
-    def git(*words: str, where: str = root, silence: str = "git failed") -> str:
+    def __init__(self, root: str, revision: str) -> None:
+        self._revision, self._top = revision, root
+        self._top = self._git("rev-parse", "--show-toplevel").rstrip("\n")
+        commit = self._git("rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}").strip()
+        unrelated = "HEAD has no commit in common with it; a shallow clone needs git fetch --unshallow"
+        self._base = self._git("merge-base", commit, "HEAD", silence=unrelated).strip()
+        modified = self._names("diff", "--name-only", "-z", "--diff-filter=M", self._base)
+        self.modified = {os.path.realpath(os.path.join(self._top, name)): name for name in modified}
+
+    def changed(self) -> List[str]:
+        names = self._names("diff", "--name-only", "-z", "--diff-filter=d", self._base)
+        names += self._names("ls-files", "--others", "--exclude-standard", "-z")
+        return [os.path.join(self._top, name) for name in names]
+
+    def edited_operations(self, path: str) -> Optional[Set[int]]:
+        """`path` is one of `modified`."""
+        with open(path, encoding="utf-8", errors="surrogateescape") as file:
+            return edited_operations(self._git("cat-file", "blob", f"{self._base}:{self.modified[path]}"), file.read())
+
+    def _names(self, *words: str) -> List[str]:
+        return [name for name in self._git(*words).split("\0") if name]
+
+    def _git(self, *words: str, silence: str = "git failed") -> str:
         try:
             done = subprocess.run(
-                ["git", "-C", where, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8", errors="surrogateescape"
+                ["git", "-C", self._top, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, encoding="utf-8", errors="surrogateescape"
             )
         except FileNotFoundError:
             raise Failed("--since needs git, which was not found; install git, or add it to PATH") from None
         if done.returncode:
-            raise Failed(f"--since {revision}: {done.stderr.strip().splitlines()[0] if done.stderr.strip() else silence}")
+            raise Failed(f"--since {self._revision}: {done.stderr.strip().splitlines()[0] if done.stderr.strip() else silence}")
         return done.stdout
-
-    top = git("rev-parse", "--show-toplevel").rstrip("\n")
-    commit = git("rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}").strip()
-    base = git(
-        "merge-base", commit, "HEAD", silence="HEAD has no commit in common with it; a shallow clone needs git fetch --unshallow"
-    ).strip()
-    names = git("diff", "--name-only", "-z", "--diff-filter=d", base, where=top) + git(
-        "ls-files", "--others", "--exclude-standard", "-z", where=top
-    )
-    return [os.path.join(top, name) for name in names.split("\0") if name]

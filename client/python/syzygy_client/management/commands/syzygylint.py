@@ -79,7 +79,7 @@ class Command(BaseCommand):
             from syzygy_client.tenants.boundary import as_finding  # it needs django-tenants
 
             project.find_crossing = as_finding
-        return project.lint(choose(project.loader, options, self._warn), directory)
+        return project.lint(choose(project.loader, options, self._warn, project.edited), directory)
 
     def _warn(self, text: str) -> None:
         self.stderr.write(f"syzygylint: warning: {text}")
