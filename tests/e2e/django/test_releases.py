@@ -9,24 +9,20 @@ import copy
 import itertools
 import os
 import random
-import sys
 import unittest
 from collections import Counter
 from pathlib import Path
-from typing import Any
 
 import django
-from django import conf, db
+from django import db
 
-from ..support.postgres import Postgres
-from ..support.processes import ScratchDirectory
 from .releases.application import Application, nullable_columns
+from .releases.case import ProjectCase
 from .releases.catalog import PORTABLE, TYPES
 from .releases.deletes import check_deletes
-from .releases.design import APPS, Design, Developer
+from .releases.design import Design, Developer
 from .releases.ordinary import CHANGES, Change, first_design
 from .releases.project import Project, constant_defaults
-from .shop import CLIENT
 
 RELEASES = int(os.environ.get("SYZYGY_RELEASES", "10"))
 SEED = int(os.environ.get("SYZYGY_SEED", "1"))
@@ -113,42 +109,7 @@ class History:
         check_deletes(self._running.registry, self._running.registry, False)
 
 
-class ReleasesTest(unittest.TestCase):
-    maxDiff = None
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        scratch = ScratchDirectory("releases")
-        cls.addClassCleanup(scratch.close)
-        cls.directory = Path(scratch.path)
-        for app in APPS:
-            (cls.directory / app / "migrations").mkdir(parents=True)
-            for name in ("__init__.py", "models.py", "migrations/__init__.py"):
-                (cls.directory / app / name).touch()
-        sys.path[:0] = [CLIENT, scratch.path]
-        sys.dont_write_bytecode = True
-        conf.settings.configure(
-            INSTALLED_APPS=["syzygy_client", "django.contrib.postgres", *APPS],
-            DATABASES={"default": {"ENGINE": "django.db.backends.postgresql"}},
-            DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
-            SYZYGY_STAGES=True,
-            USE_TZ=True,
-        )
-        django.setup()
-
-    def use(self, **database: Any) -> None:
-        db.connections.settings["default"].update(database)
-        db.connections["default"] = db.connections.create_connection("default")
-        self.addCleanup(db.connections["default"].close)
-
-    def use_postgresql(self) -> None:
-        postgres = Postgres()
-        self.addCleanup(postgres.close)
-        with postgres.connect("postgres") as setup:
-            setup.execute("CREATE SCHEMA extensions; CREATE EXTENSION hstore SCHEMA extensions")
-            setup.execute("ALTER DATABASE postgres SET search_path = public, extensions")
-        self.use(ENGINE="django.db.backends.postgresql", NAME="postgres", USER="postgres", HOST="127.0.0.1", PORT=postgres.port)
-
+class ReleasesTest(ProjectCase):
     def test_postgresql(self) -> None:
         self.use_postgresql()
         self.deploy(RELEASES)
