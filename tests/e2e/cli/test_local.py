@@ -126,7 +126,7 @@ class Migrate(ProjectTest):
     def test_it_is_never_a_fallback(self) -> None:
         project = self.project(m0001_users=USERS)
         self.ends(2, project.run("migrate"), "--local")
-        self.ends(2, project.run("migrate", *project.site.common("eu-west", 1)), "--database is required")
+        self.ends(2, project.run("migrate", *project.site.common("eu-west", None)), "--database is required")
         self.ends(2, project.run(*LOCAL, "--party", "eu-west"), "cannot be combined")
         self.ends(2, project.run(*LOCAL, "--break-glass", "--reason", "INC-1"), "cannot be combined")
         self.ends(2, project.run(*LOCAL, DATABASE_URL=""), "DATABASE_URL")
