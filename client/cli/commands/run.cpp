@@ -46,6 +46,12 @@ Attempt<std::string> admit_instance(const Context& context, const RunArgs& args,
   return instance.admission_text(check.is_overridden());
 }
 
+std::string reload_warning(const std::string& signal, const std::string& release) {
+  return "forwarded " + signal + ", and still reporting release " + escape_controls(release) +
+         ". If the server loads another release on this signal, the release gate does not see that, and a drop can "
+         "run under old code. To change the release, stop this process, and start a new syzygy run";
+}
+
 Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter& instance, const std::string& admission,
                   bool& was_stopped) {
   Waker changed;
@@ -65,6 +71,8 @@ Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter&
                                 : "the command has exited with code " + std::to_string(application.code()) +
                                       "; stopping the processes that it started");
     }
+    if (const char* signal = application.take_reload())
+      context.reporter.warn(reload_warning(signal, context.settings.release));
     instance.step(&application.ended());
   }
   was_stopped = application.was_asked_to_stop();

@@ -54,6 +54,13 @@ void catch_signals(bool has_terminal) {
   }
 }
 
+// Puma reloads on SIGUSR1 and SIGUSR2, Unicorn and gunicorn on SIGHUP and SIGUSR2. Null for other signals.
+const char* name_of_reload(int signal) {
+  if (signal == SIGHUP) return "SIGHUP";
+  if (signal == SIGUSR1) return "SIGUSR1";
+  return signal == SIGUSR2 ? "SIGUSR2" : nullptr;
+}
+
 bool is_own_child(pid_t pid) {
   siginfo_t info{};
   return pid > 0 && ::waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOHANG | WNOWAIT) == 0;
@@ -131,6 +138,10 @@ void Supervisor::forward(int signal, bool from_terminal) {
     stopping_ = true;
     only_quit_ = only_quit_ && signal == SIGQUIT;
     stopped_.clear();
+  }
+  if (const char* reload = name_of_reload(signal)) {
+    reload_ = reload;
+    changed_.wake();
   }
   if (from_terminal && (signal == SIGTTIN || signal == SIGTTOU)) {
     job_.own_group_stopped();

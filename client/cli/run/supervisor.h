@@ -27,8 +27,8 @@ class Supervisor {
  public:
   enum class State : std::uint8_t { kRunning, kOnlyDescendants, kEnded };
 
-  // `changed` is woken when state() changes, and must outlive it. Signals that arrive before start() are forwarded
-  // after it. Throws std::system_error where the process has no descriptor left.
+  // `changed` is woken when state() or take_reload() changes, and must outlive it. Signals that arrive before start()
+  // are forwarded after it. Throws std::system_error where the process has no descriptor left.
   explicit Supervisor(Waker& changed);
   ~Supervisor();  // waits for kEnded, if the command has started
   Supervisor(const Supervisor&) = delete;
@@ -42,6 +42,9 @@ class Supervisor {
   [[nodiscard]] int code() const { return code_; }
   // Whether a signal has asked the application to stop. REQUIRES: state() is kEnded.
   [[nodiscard]] bool was_asked_to_stop() const { return stopping_; }
+  // The last forwarded signal with which servers reload their code, such as "SIGUSR2"; null if none since the last
+  // call.
+  const char* take_reload() { return reload_.exchange(nullptr); }
   // Requested at kEnded, for calls that must not delay this process's exit.
   [[nodiscard]] const StopSource& ended() const { return ended_; }
 
@@ -64,6 +67,7 @@ class Supervisor {
   std::optional<BootTime> kill_at_;  // after a failure: when the remaining orphans are killed
   StopSource ended_;
   std::atomic<int> code_{0};
+  std::atomic<const char*> reload_{nullptr};
   std::atomic<State> state_{State::kRunning};
   std::jthread thread_;  // must be last: it uses the members above
 };

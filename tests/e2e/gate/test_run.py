@@ -222,7 +222,10 @@ class Supervision(ShopTest):
         says(instance, "serving")
         for sent in (signal.SIGHUP, signal.SIGINT, signal.SIGUSR1, signal.SIGWINCH):
             instance.popen.send_signal(sent)
-            says(instance, sent.name)
+            says(instance, f"\n{sent.name}\n")
+            if sent in (signal.SIGHUP, signal.SIGUSR1):
+                says(instance, f"forwarded {sent.name}, and still reporting release v1")
+        self.assertEqual(instance.output().count("still reporting"), 2)
         self.assertEqual(self.shop.running(), [("eu", "v1")])
         self.stop(instance)
         self.assertEqual((instance.wait(), self.shop.running()), (7, []))
