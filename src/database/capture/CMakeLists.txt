@@ -19,5 +19,5 @@ add_dependencies(generated rails_initializer)
 syzygy_library(syzygy_capture_core conversation.cpp files.cpp meaning.cpp rails_guards.cpp recording.cpp successor.cpp)
 target_link_libraries(syzygy_capture_core PUBLIC syzygy_capture_files PRIVATE syzygy_db fmt::fmt)
 
-syzygy_library(syzygy_capture capture.cpp column_list.cpp loopback.cpp proxy.cpp tool_process.cpp tool_step.cpp workbench.cpp)
+syzygy_library(syzygy_capture capture.cpp column_list.cpp hidden_columns.cpp loopback.cpp proxy.cpp tool_process.cpp tool_step.cpp workbench.cpp)
 target_link_libraries(syzygy_capture PUBLIC syzygy_capture_core syzygy_schema PRIVATE fmt::fmt PkgConfig::PQ Threads::Threads)

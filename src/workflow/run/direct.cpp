@@ -336,6 +336,7 @@ Result<Ended> run_direct(const Context& context, Migrations& migrations, const M
   };
   auto ended = SYZYGY_TRY(run_direct(context, migrations, args, planner));
   attend_to_copies(context, migrations, ended, nullptr);
+  warn_of_hidden_columns(context, migrations, ended);
   return ended;
 }
 

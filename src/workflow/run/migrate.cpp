@@ -167,6 +167,7 @@ Ended run_coordinated(const Context& context, const MigrateOptions& args, const 
                                     : coordinate(context, args, client, migrations);
   ended.steps = step_reports(migrations.target());
   attend_to_copies(context, migrations, ended, client.get());
+  warn_of_hidden_columns(context, migrations, ended);
   if (!context.config.revert_to.empty() && ended.steps_done > 0)
     advise_after_revert(context, *client, reverts_post_deploy);
   return ended;

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "base/join.h"
+#include "base/name.h"
+#include "capture/hidden_columns.h"
 #include "db/pacing.h"
 #include "history/record_ahead.h"
 #include "workflow/text/suggested_command.h"
@@ -77,7 +79,35 @@ std::optional<db::Finding> diagnose_drift(const Config& config, Migrations& migr
                      migration::suggest(migration::suggested::kHistoryAdopt, command_flags(config))};
 }
 
+Result<std::vector<capture::HiddenColumn>> unexplained_columns(const Context& context, Migrations& migrations,
+                                                               const capture::ListedColumns& listed) {
+  const auto driver = SYZYGY_TRY(db::postgres_driver(context.config.database, target_options(context, Reach::kToRead)));
+  auto hidden = SYZYGY_TRY(capture::read_hidden_columns(*driver, listed));
+  if (hidden.empty()) return hidden;
+  const auto remaining = SYZYGY_TRY(migrations.read_remaining_plan());
+  // In a rollback, they may belong to the newer release, whose own deployment has named the others.
+  if (remaining.plan.newer) return std::vector<capture::HiddenColumn>{};
+  return capture::unexplained_among(std::move(hidden), migrations.directory(), remaining.plan);
+}
+
 }  // namespace
+
+void warn_of_hidden_columns(const Context& context, Migrations& migrations, const Ended& ended) {
+  const Config& config = context.config;
+  const bool precedes_deployment = config.pre_deploy && config.revert_to.empty() && config.to.empty();
+  if (!precedes_deployment || ended.exit_code != kExitOk || !capture::has_initializer(config.tool)) return;
+  const auto listed = capture::read_column_list(config.tool).and_then(capture::parse_column_list);
+  if (!listed || listed->empty()) return;
+  const auto hidden = unexplained_columns(context, migrations, *listed);
+  if (!hidden) return context.reporter.warn("could not check which columns Rails will see: " + hidden.error().message);
+  if (hidden->empty()) return;
+  const auto name_of = [](const capture::HiddenColumn& one) { return escape_controls(one.table + "." + one.name); };
+  context.reporter.warn("Rails will not see these columns, because no migration of this release adds them: " +
+                        join_text(*hidden, ", ", name_of) +
+                        ". If code uses one, as a plugin may, add it in a migration "
+                        "with if_not_exists: true before you deploy, so that " +
+                        capture::kColumnListFile + " lists it");
+}
 
 void update_tool_history(const Context& context, Migrations& migrations, Ended& ended) {
   if (ended.exit_code != kExitOk) return;

@@ -12,6 +12,10 @@ namespace syzygy::workflow {
 // records of reverted ones. If that fails, so does the run, because its release must not be deployed.
 void update_tool_history(const Context& context, Migrations& migrations, Ended& ended);
 
+// After a successful pre-deploy run, names the columns that the Rails initializer will hide from the new release,
+// although no migration explains them.
+void warn_of_hidden_columns(const Context& context, Migrations& migrations, const Ended& ended);
+
 // For `doctor`. `current` is the result of read_plan().
 struct ToolFindings {
   std::vector<db::Finding> findings;

@@ -97,6 +97,22 @@ class Initializer(RailsTest):
             $seen + [Account.column_names, Account.connection.columns("unlisted").map(&:name), Other.column_names]""")
         self.assertEqual(seen, [COLUMNS, [*COLUMNS, "extra"], COLUMNS, ["extra"], ["extra"]])
 
+    def test_a_deployment_names_the_hidden_columns_that_no_migration_explains(self):
+        self.app.write(2, "status", "rename_column :accounts, :state, :status")
+        self.app.write(3, "drop_fax")
+        self.app.write(4, "events", "rename_table :logs, :events")
+        self.split("--bridge-renames", "--stage", "pre_deploy")
+        self.assertNotIn("will not see", self.migrate("--pre-deploy").err)
+        sql(self.url, "ALTER TABLE accounts ADD reminders integer; ALTER TABLE events ADD fax text; CREATE TABLE unlisted (extra text)")
+        self.assertIn("adds them: accounts.reminders, events.fax. ", self.migrate("--pre-deploy").err)
+        rollback = self.ends(0, self.first.syzygy("migrate", "--local", "--pre-deploy", database=self.url))
+        self.assertNotIn("status", rollback.err)
+        self.migrate()
+        self.app.write(5, "plugin", "add_column :accounts, :reminders, :integer, if_not_exists: true")
+        self.capture(self.app)
+        self.assertIn("adds them: events.fax. ", self.migrate("--pre-deploy").err)
+        self.assertIn("reminders", self.value("Account.column_names"))
+
     def test_a_schema_cache_dump_does_not_override_the_list(self):
         sql(self.url, "ALTER TABLE accounts ADD extra text")
         self.ends(0, self.app.run(["bin/rails", "db:schema:cache:dump"], self.url, **PRODUCTION))
