@@ -106,4 +106,10 @@ std::optional<Preset> detect_preset(const std::filesystem::path& root) {
   return std::nullopt;
 }
 
+bool runs_one_migration(const Tool& tool) {
+  const std::string& command = tool.run_to;
+  const bool filters_typeorm = command.contains("source.migrations = source.migrations.filter(");
+  return command.contains("db:migrate:up") || command.contains("migrate:up {id}") || filters_typeorm;
+}
+
 }  // namespace syzygy::capture

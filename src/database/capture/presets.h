@@ -17,4 +17,8 @@ struct Preset {
 
 std::optional<Preset> detect_preset(const std::filesystem::path& root);
 
+// Whether Tool::run_to has the words by which a preset runs exactly one migration. Another command may also run the
+// earlier ones, or revert the later ones.
+bool runs_one_migration(const Tool& tool);
+
 }  // namespace syzygy::capture

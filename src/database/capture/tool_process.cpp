@@ -68,7 +68,7 @@ Result<ToolExit> call_tool(const Tool& tool, const ToolCall& call, const std::fu
   }
   const int signal = ended->end == CapturedOutput::End::kSignalled ? ended->code : SIGKILL;
   return ToolExit{ended->end == CapturedOutput::End::kExited ? ended->code : kSignalExitBase + signal,
-                  last_lines(ended->text)};
+                  last_lines(ended->text), ended->text};
 }
 
 }  // namespace syzygy::capture

@@ -18,8 +18,9 @@ struct ToolCall {
 };
 
 struct ToolExit {
-  int code = 0;        // 128 + the signal, as in a shell
-  std::string output;  // its last lines, fit for a message
+  int code = 0;                   // 128 + the signal, as in a shell
+  std::string output;             // its last lines, fit for a message
+  std::string whole_output = {};  // as it was written
 };
 
 // Calls `poll`, which should wait briefly, until the command has ended. If that returns false, the command is killed

@@ -3,15 +3,19 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <list>
 #include <utility>
 
 #include "base/duration.h"
 #include "base/owned_fd.h"
 #include "capture/loopback.h"
+#include "capture/presets.h"
 #include "capture/tool_process.h"
+#include "db/driver.h"
 #include "db/pacing.h"
 #include "db/postgres/session.h"
+#include "db/quote.h"
 
 namespace syzygy::capture {
 namespace {
@@ -157,8 +161,10 @@ class AddressCheck {
       return watching && (reader || !is_over(limit)) && run_.may_continue();
     };
     const auto ended =
-        SYZYGY_TRY(watching ? call_tool(tool_, {tool_.status, environment_, "", true}, watch) : Result<ToolExit>{});
+        SYZYGY_TRY(watching ? call_tool(tool_, {tool_.status, environment_}, watch) : Result<ToolExit>{});
     if (!run_.may_continue()) return stopped_before_tool();
+    // Otherwise it is only a list of every migration that the project has ever had.
+    if (ended.code != 0 || !reader) std::fwrite(ended.whole_output.data(), 1, ended.whole_output.size(), stderr);
     if (!watching) {
       return failure(ErrorCode::kUnavailable, "TOOL_NOT_STARTED",
                      "could not check that the tool reads " + table + ": " + watching.error().message);
@@ -204,6 +210,27 @@ class AddressCheck {
   const db::ToolRun& run_;
 };
 
+// Rails's db:migrate VERSION= also reverts every later migration.
+Result<void> check_reverts_nothing(const Tool& tool, const std::string& url, const db::TargetOptions& options,
+                                   const std::string& id) {
+  if (!tool.run_to.contains("db:migrate") || runs_one_migration(tool)) return {};
+  const migration::ToolTable& table = options.captured_table ? *options.captured_table : tool.history;
+  const auto driver = SYZYGY_TRY(db::postgres_driver(url, options));
+  SYZYGY_TRY(driver->connect());
+  const db::Sql<void> begun = driver->begin_read();
+  const db::Sql<db::Rows> later =
+      begun ? driver->query("select 1 from " + to_string(table) + " where " + db::quoted_identifier(table.id_column) +
+                                "::numeric > $1::numeric limit 1",
+                            {id})
+            : std::unexpected(begun.error());
+  driver->rollback();
+  if (!later) return std::unexpected(db::to_error(later.error(), *driver, "read " + to_string(table)));
+  if (later->empty()) return {};
+  return failure(ErrorCode::kFailedPrecondition, "TOOL_NOT_STARTED",
+                 "db:migrate would revert the later migrations that " + to_string(table) +
+                     " lists. In run_to under [capture] in syzygy.toml, replace it with db:migrate:up");
+}
+
 }  // namespace
 
 Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::TargetOptions& options,
@@ -212,6 +239,7 @@ Result<int> run_tool_step(const Tool& tool, const std::string& url, const db::Ta
   address.password_command = options.password_command;
   const auto environment =
       SYZYGY_TRY(target_environment(tool_url.empty() ? url : tool_url, address, run, options.quit));
+  SYZYGY_TRY(check_reverts_nothing(tool, url, options, run.id));
   SYZYGY_TRY(AddressCheck(tool, address, environment, options, run).run());
   const auto ended = SYZYGY_TRY(call_tool(tool, {tool.run_to, environment, run.id, true},
                                           [&] { return db::pause(kToolPollInterval, {}) && run.may_continue(); }));

@@ -166,6 +166,14 @@ class ToolSteps(AlembicTest):
         project.configure("migrates_at_startup = false")
         self.ends(0, project.syzygy("check"), "no migration can pass tool step 0030")
 
+    def test_the_output_of_the_status_command_appears_only_if_it_fails(self) -> None:
+        project, database = self.applied("top_up", "rebuild")
+        settings = project.root / "syzygy.toml"
+        settings.write_text(settings.read_text().replace("alembic current", "alembic current; echo every migration; exit $CODE"))
+        quiet = self.ends(0, project.syzygy("migrate", "--local", "--to", "0030", database=database, CODE="0"), "1 applied")
+        self.assertNotIn("every migration", quiet.err)
+        self.ends(0, project.syzygy("migrate", "--local", database=database, CODE="1"), "every migration")
+
     def test_a_tool_step_never_migrates_another_database(self) -> None:
         project, database = self.applied("rebuild")
         own = self.database()
