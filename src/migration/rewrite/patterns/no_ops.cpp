@@ -2,6 +2,7 @@
 // stops the migration if the live column differs.
 //
 // Rails, Knex and Sequelize restate a column's default, nullability and type whenever one of them changes.
+// Rails also fills the NULLs before it restates NOT NULL.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -60,6 +61,7 @@ class NoOpFinder {
     schema_.begin_migration();
     for (std::size_t i = 0; i < statements.size() && !may_change_any_column(statements[i].analysis); ++i) {
       judge(i, statements[i]);
+      if (i > 0 && is_no_op_[i] && is_needless_fill(statements, i - 1)) is_no_op_[i - 1] = true;
       if (!is_no_op_[i]) follow_defaults(statements[i]);
       schema_.apply(statements[i].analysis);
     }
@@ -134,6 +136,39 @@ class NoOpFinder {
     const bool hides_modifiers = !as_released_ && changed->type.contains("...");  // geometry(Point, 4326)
     return changed->type == column.type && !hides_modifiers &&
            column.collation.value_or(changed->collation) == changed->collation;  // the catalog omits it
+  }
+
+  // Steps that were written with the fill may have begun to run.
+  [[nodiscard]] bool has_written_fill(const std::string& column) const {
+    const auto fills = [&](const Statement& statement) {
+      const Analysis analysis = analyze_statement(Dialect::kPostgres, statement.text);
+      const auto* const update = analysis.actions.front().as<op::Update>();
+      return update != nullptr && update->fills_nulls == column;
+    };
+    return std::ranges::any_of(draft_.options.written_steps, [&](const GeneratedStep& step) {
+      const auto statements = statements_of(Dialect::kPostgres, step.up);
+      return statements && std::ranges::any_of(*statements, fills);
+    });
+  }
+
+  // Whether the statement fills the NULLs for the next one, a SET NOT NULL that changes nothing. The guard of that one
+  // then shows that no row matches, unless a DROP NOT NULL makes the guard unnecessary.
+  [[nodiscard]] bool is_needless_fill(const std::vector<Restated>& statements, std::size_t index) const {
+    const Restated& fill = statements[index];
+    const Action& required = statements[index + 1].analysis.actions.front();
+    const Action& action = fill.analysis.actions.front();
+    const auto* const update = action.as<op::Update>();
+    if (as_released_ || update == nullptr || !required.is<op::SetNotNull>() || fill.analysis.actions.size() > 1 ||
+        !same_object(action.object, required.object) || update->fills_nulls != required.part || update->reads_rows)
+      return false;
+    const auto relaxes = [&](const Action& other) {
+      return other.is<op::DropNotNull>() && other.part == required.part;
+    };
+    const KnownColumn* column = schema_.column(required.object, required.part);
+    // A composite value IS NULL if all its fields are.
+    const bool may_be_composite = column == nullptr || schema_.exists(type_named(column->type));
+    return !may_be_composite && !any_action(statements, relaxes) && !has_written_fill(required.part) &&
+           match_sql(fill.statement.text, "UPDATE {table} SET {column} = {value} WHERE {column} IS NULL");
   }
 
   void judge(std::size_t index, const Restated& statement) {

@@ -1,0 +1,4 @@
+ALTER TABLE "users" ALTER COLUMN "name" TYPE text;
+ALTER TABLE "users" ALTER COLUMN "name" SET DEFAULT '';
+UPDATE "users" SET "name"='' WHERE "name" IS NULL;
+ALTER TABLE "users" ALTER COLUMN "name" SET NOT NULL;
