@@ -11,10 +11,19 @@
 namespace syzygy::migration {
 namespace {
 
+// Stands for whatever is known only at run time, such as a variable.
 constexpr std::string_view kUnknownPart = "%I";
-constexpr std::size_t kGrowthMax = 4;  // of a value over its code; format() can repeat an argument. The rest is unknown
+// A value may be this many times longer than its code, and further arguments count as unknown. Without the limit,
+// format('%1$s%1$s...', 'a long literal') would need memory that is quadratic in the length of the code.
+constexpr std::size_t kGrowthMax = 4;
 
-// Literals, format() and other terms, joined by ||.
+// Reads one expression of literals, format() and other terms, joined by ||, and computes as much of its value as it
+// can:
+//
+//   'DROP TABLE ' || quote_ident('Old')      DROP TABLE "Old"    exact
+//   format('TRUNCATE %I', 'orders')          TRUNCATE orders     exact
+//   'TRUNCATE ' || name                      TRUNCATE %I
+//   format('TRUNCATE %I.orders', tenant)     TRUNCATE orders
 class StringExpression {
  public:
   StringExpression(const TokenList& tokens, std::size_t first) : tokens_(tokens), first_(first), end_(first) {
@@ -32,6 +41,7 @@ class StringExpression {
     return tokens_[i].kind == LexemeKind::kString ? string_value(tokens_[i]) : std::nullopt;
   }
 
+  // A term is a literal, a name such as NEW.id, a call, or anything in parentheses.
   void read_term() {
     const std::size_t term = end_;
     if (tokens_.nesting(end_) == 0) ++end_;
@@ -43,6 +53,7 @@ class StringExpression {
     append(arguments.empty() ? literal_at(term) : std::nullopt);
   }
 
+  // Reads a list in parentheses, if one follows. An argument has a value only if it is a single literal.
   std::vector<Literal> read_arguments() {
     std::vector<Literal> arguments;
     if (tokens_.nesting(end_) <= 0) return arguments;
@@ -56,7 +67,8 @@ class StringExpression {
     return arguments;
   }
 
-  // A specifier is %[POSITION$][WIDTH]TYPE.
+  // A specifier is %[POSITION$][WIDTH]TYPE, as in %2$I. One without a position takes the argument after the last one
+  // used. The pattern is arguments[0].
   void append_formatted(std::string_view pattern, const std::vector<Literal>& arguments) {
     for (std::size_t position = 1; pattern.contains('%');) {
       const std::size_t percent = pattern.find('%');
@@ -75,6 +87,7 @@ class StringExpression {
     append(pattern);
   }
 
+  // %L makes a string literal, which names no object, so its content is left unknown.
   void append_argument(char type, const std::vector<Literal>& arguments, std::size_t position) {
     const bool is_full = value_.size() > kGrowthMax * (tokens_[last_token()].end() - tokens_[first_].offset);
     if (position >= arguments.size() || is_full || type == 'L') return append(std::nullopt);
@@ -82,8 +95,11 @@ class StringExpression {
     append(argument && type == 'I' ? sql_name(*argument) : argument);
   }
 
+  // `part` is nullopt if it is unknown.
   void append(std::optional<std::string_view> part) {
     is_exact_ = is_exact_ && part.has_value();
+    // An unknown part before a dot is a schema, as in a loop over tenants. Callers could not read %I.orders as a name,
+    // but without its schema they still learn that the statement concerns a table orders.
     if (part && part->starts_with('.') && value_.ends_with(kUnknownPart)) {
       value_.resize(value_.size() - kUnknownPart.size());
       part->remove_prefix(1);
