@@ -112,16 +112,8 @@ class IndirectWriteSearch {
   }
 
   [[nodiscard]] std::vector<const KnownTrigger*> fired_by(const WriteTarget& write) const {
-    std::vector<const KnownTrigger*> fired;
-    for (const ObjectName& table : tables_with_rows_of(schema_, write.table)) {
-      // A statement trigger fires only for the table that the statement names.
-      for (const KnownTrigger* trigger : triggers_.of(table)) {
-        if (trigger->definition.for_each_row || table == write.table) fired.push_back(trigger);
-      }
-    }
-    std::erase_if(fired, [&](const KnownTrigger* trigger) {
-      return !fires(trigger->definition, write) || !trigger->fires_for_application() || is_split_helper(trigger->name);
-    });
+    std::vector<const KnownTrigger*> fired = triggers_in_effect(schema_, triggers_, write.table);
+    std::erase_if(fired, [&](const KnownTrigger* trigger) { return !fires(trigger->definition, write); });
     return fired;
   }
 
@@ -205,6 +197,19 @@ std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const S
                            .assigned = {change.assigned.begin(), change.assigned.end()}});
   for (const KeyAction& action : change.key_actions) search.add_triggers_of(action);
   return std::move(search).writes();
+}
+
+std::vector<const KnownTrigger*> triggers_in_effect(const Schema& schema, const KnownTriggers& triggers,
+                                                    const ObjectName& table) {
+  std::vector<const KnownTrigger*> found;
+  for (const ObjectName& part : tables_with_rows_of(schema, table)) {
+    for (const KnownTrigger* trigger : triggers.of(part)) {
+      // A statement trigger fires only for the table that the statement names.
+      const bool is_reached = trigger->definition.for_each_row || part == table;
+      if (is_reached && trigger->fires_for_application() && !is_split_helper(trigger->name)) found.push_back(trigger);
+    }
+  }
+  return found;
 }
 
 std::set<std::string> generated_columns(const Schema& schema, const ObjectName& table) {

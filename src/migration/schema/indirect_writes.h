@@ -34,6 +34,11 @@ struct IndirectWrite {
 std::vector<IndirectWrite> indirect_writes(const RowChangeFacts& change, const Schema& schema,
                                            const KnownTriggers& triggers);
 
+// The enabled triggers that a statement on the table can fire, whatever their events: its own, and the row triggers of
+// the tables that share its rows. Split's helpers are left out.
+std::vector<const KnownTrigger*> triggers_in_effect(const Schema& schema, const KnownTriggers& triggers,
+                                                    const ObjectName& table);
+
 // Any update of a row may change these too.
 std::set<std::string> generated_columns(const Schema& schema, const ObjectName& table);
 

@@ -52,12 +52,13 @@ from pg_catalog.pg_index i cross join pg_catalog.generate_series(0, i.indnkeyatt
 where i.indrelid = $1::pg_catalog.regclass and i.indisunique and i.indisvalid and i.indpred is null and i.indexprs is null
 order by i.indisprimary desc, i.indnkeyatts, i.indexrelid, n)";
 
-// In tgtype, 1 is FOR EACH ROW and 2 is BEFORE.
+// The same triggers as in migration::triggers_in_effect(). In tgtype, 1 is FOR EACH ROW and 2 is BEFORE.
 constexpr const char* kTriggersQuery = R"(
 select distinct tgname, prosrc, tgname !~ '^[!~]?syzygy_' and tgattr::text = '', tgtype & 3 = 3
 from pg_catalog.pg_trigger join pg_catalog.pg_proc p on p.oid = tgfoid
 where not tgisinternal and tgname !~ '^~syzygy_keep_' and tgtype & $2::int <> 0 and tgenabled in ('O', 'A') and tgrelid in
   (select $1::pg_catalog.regclass union select relid from pg_catalog.pg_partition_tree($1::pg_catalog.regclass))
+  and (tgtype & 1 = 1 or tgrelid = $1::pg_catalog.regclass)
 order by 1)";
 
 constexpr const char* kRefersToItselfQuery = R"(,

@@ -10,7 +10,6 @@
 #include "migration/schema/key_actions.h"
 #include "migration/schema/table_indexes.h"
 #include "migration/sql/editing/batch_key.h"
-#include "migration/sql/generated/split_output.h"
 #include "migration/sql/uses/trigger_text.h"
 
 namespace syzygy::migration {
@@ -41,10 +40,10 @@ BatchedTable batched_table(const BatchCandidate& candidate) {
   if (candidate.schema.kind_of(name) == ObjectKind::kView) facts.obstacle = BatchedTable::Obstacle::kNotATable;
   if (const KnownTable* table = candidate.schema.find_table(name)) add_keys(candidate.schema, *table, facts);
   for (const KeyAction& action : key_actions_of(candidate)) facts.cascades_to.insert(action.child->name.name);
-  for (const KnownTrigger* trigger : candidate.triggers.of(name)) {
+  for (const KnownTrigger* trigger : triggers_in_effect(candidate.schema, candidate.triggers, name)) {
     const op::CreateTrigger& events = trigger->definition;
     const bool fires = candidate.statement.deletes ? events.fires_on_delete : events.fires_on_update.has_value();
-    if (fires && !is_split_helper(trigger->name)) facts.triggers.push_back({trigger->name, trigger->code});
+    if (fires) facts.triggers.push_back({trigger->name, trigger->code});
   }
   return facts;
 }
