@@ -344,9 +344,9 @@ TEST(Split, RefusesWhatOpensOrLosesSomethingBetweenTheHalves) {
 TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
   const auto split = split_migration(migration_of("ALTER TABLE t ADD c int DEFAULT NULL REFERENCES u"), Schema(), {});
   ASSERT_TRUE(split) << split.error().message;
-  ASSERT_EQ(split->parts.size(), 3U);
+  ASSERT_EQ(split->parts.size(), 2U);
   EXPECT_FALSE(split->parts.front().up.contains("REFERENCES"));
-  EXPECT_EQ(split->parts[1].kind, StepKind::kVerifyKey);
+  EXPECT_EQ(split->parts[1].kind, StepKind::kAddKey);
 }
 
 TEST(Split, EachHalfHasItsSettings) {

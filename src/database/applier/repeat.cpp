@@ -143,6 +143,10 @@ std::string index_begun(const migration::PlannedStep& step) {
   return std::string(kIndexBegun) + step.step.content.substr(0, kFingerprint);
 }
 
+std::string key_added(const migration::PlannedStep& step) {
+  return std::string(kKeyAdded) + step.step.content.substr(0, kFingerprint);
+}
+
 std::string ReachedMarks::after(std::size_t done) {
   for (; done_ < done; ++done_) {
     committed_.add(step_.statements[done_].sql());

@@ -42,6 +42,9 @@ std::optional<std::size_t> resumable_index(const migration::PlannedStep& step);
 // then on is the step's doing. It is stored, so it must not change.
 inline constexpr std::string_view kIndexBegun = "index ";
 std::string index_begun(const migration::PlannedStep& step);
+// Likewise, of a step of the kind add-key once it has added its key. It commits together with the key.
+inline constexpr std::string_view kKeyAdded = "key ";
+std::string key_added(const migration::PlannedStep& step);
 
 // Computes the BegunStep::reached of a step while it runs, in time linear in its size. It refers to the step.
 class ReachedMarks {

@@ -84,6 +84,21 @@ Result<Undo> undo_of_steps(const Migration& migration, const std::vector<Applied
   return all;
 }
 
+// A first step that was interrupted has no row in the history, but may have left its constraint.
+std::string leftover_of_first_step(const Migration& first, const Abandonment& abandonment, const PlanRequest& request) {
+  if (first.step == 0 || request.dialect != Dialect::kPostgres) return "";
+  for (const Statement& statement : statements_of(request.dialect, first.up).value_or(std::vector<Statement>{})) {
+    const auto validation = read_validation(statement.text);
+    // A key under its final name may be an administrator's.
+    if (!validation || (!validation->replaces && abandonment.building.empty())) continue;
+    return ". If its first step was interrupted, a constraint remains, and rejects the writes that violate it. To "
+           "remove "
+           "it, run:\n" +
+           validation->drop() + ";";
+  }
+  return "";
+}
+
 // Whether a running release may use what the undo removes, or could not restart without the steps. No instance of the
 // new release starts while one of its pre-deploy steps is pending.
 bool may_be_needed(const std::vector<Migration>& migrations, const std::vector<AppliedStep>& steps, const Undo& undo) {
@@ -164,7 +179,8 @@ Result<MigrationPlan> make_abandon_plan(const std::vector<Migration>& migrations
     return planning::refuse(
         "NOT_HALF_FINISHED",
         "migration " + migration->id.value +
-            (steps.empty() ? " has no applied step, so there is nothing to abandon"
+            (steps.empty() ? " has no applied step, so there is nothing to abandon" +
+                                 leftover_of_first_step(*migration, abandonment, request)
                            : " is completely applied. Undo it in a new migration, or revert it with --revert-to"),
         {{"id", migration->id.value}});
   }

@@ -22,14 +22,17 @@ enum class StepKind : std::uint8_t {
   kMaintenance,    // ANALYZE, or VALIDATE CONSTRAINT of what the rows are known to satisfy; can be rerun
   kNoTransaction,  // any other statements that each commit by themselves
   kBatches,        // one UPDATE or DELETE of the author's, with -- syzygy:backfill locked
-  kVerifyKey,      // as kVerify, for a foreign key
+  kVerifyKey,      // as kVerify, for a foreign key; split writes it only to keep the steps of an existing file
+  kAddKey,         // as kVerifyKey, but it replaces no constraint, so it waits for no reader
 };
 
-inline constexpr std::array<std::string_view, 9> kStepKindNames = {"transaction",    "create-index", "drop-index",
-                                                                   "backfill",       "verify",       "maintenance",
-                                                                   "no-transaction", "batches",      "verify-key"};
+inline constexpr std::array<std::string_view, 10> kStepKindNames = {
+    "transaction", "create-index",   "drop-index", "backfill",   "verify",
+    "maintenance", "no-transaction", "batches",    "verify-key", "add-key"};
 
-constexpr bool verifies(StepKind kind) { return kind == StepKind::kVerify || kind == StepKind::kVerifyKey; }
+constexpr bool verifies(StepKind kind) {
+  return kind == StepKind::kVerify || kind == StepKind::kVerifyKey || kind == StepKind::kAddKey;
+}
 
 constexpr std::string_view to_string(StepKind kind) { return kStepKindNames.at(static_cast<std::size_t>(kind)); }
 

@@ -18,13 +18,14 @@ namespace syzygy::migration {
 using TypedStatement = std::variant<std::monostate, Backfill, Validation>;
 
 inline StepKind kind_of(const Validation& validation) {
+  if (!validation.replaces) return StepKind::kAddKey;
   return validation.is_foreign_key ? StepKind::kVerifyKey : StepKind::kVerify;
 }
 
 // The kind is that of the first statement that is not a setting. Statements of kMaintenance may follow an index.
 struct StepWork {
   StepKind kind = StepKind::kTransaction;
-  TypedStatement statement = {};  // of kBackfill, kVerify and kVerifyKey
+  TypedStatement statement = {};  // of kBackfill, and of the kinds that verifies() accepts
 
   friend bool operator==(const StepWork&, const StepWork&) = default;
 };

@@ -25,7 +25,8 @@ using Keywords = std::array<std::string_view, 3>;
 constexpr Keywords kBackfillKeywords = {"UPDATE ", "  SET ", "  WHERE "};
 constexpr Keywords kVerifyKeywords = {"ALTER TABLE ", "  ADD CONSTRAINT ", "  CHECK "};
 constexpr Keywords kVerifyKeyKeywords = {"ALTER TABLE ", "  ADD CONSTRAINT ", "  FOREIGN KEY "};
-constexpr std::string_view kVerifyKeyDirective = "verify-key";
+constexpr std::string_view kVerifyKeyDirective = to_string(StepKind::kVerifyKey);
+constexpr std::string_view kAddKeyDirective = to_string(StepKind::kAddKey);
 
 // ---- directives
 
@@ -152,15 +153,13 @@ Directive directive_for(const Backfill& backfill) {
   return directive;
 }
 
-Directive directive_for(const Validation& validation) {
-  return {std::string(validation.is_foreign_key ? kVerifyKeyDirective : "verify")};
-}
+Directive directive_for(const Validation& validation) { return {std::string(to_string(kind_of(validation)))}; }
 
 // The clauses that follow the directive of a typed statement; null for any other directive.
 const Keywords* keywords_after(const Directive& directive) {
   if (directive.name == "backfill") return &kBackfillKeywords;
   if (directive.name == "verify") return &kVerifyKeywords;
-  return directive.name == kVerifyKeyDirective ? &kVerifyKeyKeywords : nullptr;
+  return directive.name == kVerifyKeyDirective || directive.name == kAddKeyDirective ? &kVerifyKeyKeywords : nullptr;
 }
 
 // With its semicolon. REQUIRES: a Backfill or a Validation.
@@ -329,7 +328,12 @@ Parsed<TypedStatement> Expander::typed(const Directive& directive, const Lines& 
     if (auto backfill = backfill_of(directive, *clauses)) return std::move(*backfill);
     return std::unexpected("is not understood");
   }
-  Validation validation{(*clauses)[0], (*clauses)[1], (*clauses)[2], "", directive.name == kVerifyKeyDirective};
+  Validation validation{.table = (*clauses)[0],
+                        .name = (*clauses)[1],
+                        .check = (*clauses)[2],
+                        .hint = {},
+                        .is_foreign_key = keywords_after(directive) == &kVerifyKeyKeywords,
+                        .replaces = directive.name != kAddKeyDirective};
   if (const std::string name = directive.option("hint"); !name.empty()) {
     const auto hint = included({"include", {name}}, 1);
     if (!hint) return std::unexpected(hint.error());

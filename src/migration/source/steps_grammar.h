@@ -12,6 +12,7 @@
 //   @backfill OPTION...              backfill_sql() of the next lines: UPDATE table / SET ... / WHERE ...;
 //   @verify hint=NAME                validation_sql() of the next lines: ALTER TABLE t / ADD CONSTRAINT c / CHECK ...;
 //   @verify-key hint=NAME            the same, with FOREIGN KEY in place of CHECK
+//   @add-key hint=NAME               the same, without replacing a constraint of that name
 //   @+TEXT                           continues one of those lines
 //   @@TEXT                           TEXT, whatever it is
 //

@@ -20,7 +20,8 @@ Result<migration::MigrationPlan> plan_abandonment(migration::Abandonment abandon
                      applier::left_unfinished(mark, request.command_flags) + ". Then rerun this command.");
     }
     abandonment.begun.push_back(mark.id);
-    if (mark.reached.starts_with(applier::kIndexBegun)) abandonment.building.push_back(mark.id);
+    if (mark.reached.starts_with(applier::kIndexBegun) || mark.reached.starts_with(applier::kKeyAdded))
+      abandonment.building.push_back(mark.id);
   }
   const auto audit = SYZYGY_TRY(target.audit());
   abandonment.undos = history::undos_in(audit);

@@ -42,7 +42,7 @@ def steps_of(file: SqlFile, title: str) -> List[Step]:
         return [Step(Kind.TRANSACTION, title, _code(up), undo)] if texts else []
     work, nothing = file.work or {}, None if undo is None else ""
     steps = [_step(title, _code(sql), nothing, work if number == work.get("statement") else {}) for number, sql in enumerate(texts)]
-    return [replace(step, down=undo) for step in steps[:1]] + steps[1:]
+    return [replace(step, down=undo or step.down) for step in steps[:1]] + steps[1:]
 
 
 def _step(title: str, sql: str, down: Optional[str], work: Mapping[str, Any]) -> Step:
@@ -51,10 +51,12 @@ def _step(title: str, sql: str, down: Optional[str], work: Mapping[str, Any]) ->
     if kind == Kind.BACKFILL.value:
         triggers = "" if not work["skips_triggers"] else SKIP_TRIGGERS_IF_ALLOWED if work["may_fire_triggers"] else SKIP_TRIGGERS
         return typed_step(title, Backfill(work["table"], work["set"], work["where"], triggers), down)
-    if kind in (Kind.VERIFY.value, Kind.VERIFY_KEY.value):
+    if kind in (Kind.VERIFY.value, Kind.VERIFY_KEY.value, Kind.ADD_KEY.value):
         hint = work["hint"].partition("To abandon ")[0].rstrip()  # the runner gives its own command
-        is_key = kind == Kind.VERIFY_KEY.value
-        return typed_step(title, Verification(work["table"], work["name"], work["foreign_key" if is_key else "check"], hint, is_key), down)
+        check = work["check" if kind == Kind.VERIFY.value else "foreign_key"]
+        verification = Verification.of_kind(kind, work["table"], work["name"], check, hint)
+        # An interrupted add-key can be abandoned, even if its migration has no reverse.
+        return typed_step(title, verification, down if down or verification.replaces else verification.drop())
     if "index" in work:
         return Step(Kind(kind), title, f"{sql};", down, table=work.get("table", ""), index=work["index"])
     if fill := _FILL.fullmatch(sql):

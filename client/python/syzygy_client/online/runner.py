@@ -36,6 +36,7 @@ BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writ
 BATCH_PAGES = (4, 200)
 
 _RAISED = "P0001"  # by a precondition in the generated SQL
+_FLAGS_OF_GUARDS = ("--allow-triggers", "--allow-published")  # of split; a precondition can name its answer only in its message
 _UNSUPPORTED = ("0A000", "42809")  # as when a partitioned table gets a constraint USING INDEX or NOT VALID
 _CONCURRENTLY = re.compile(r"(?m)^((?:CREATE|CREATE UNIQUE|DROP) INDEX) CONCURRENTLY")
 _PAGES = """
@@ -83,6 +84,7 @@ class Runner:
             Kind.BACKFILL: self._backfill,
             Kind.VERIFY: self._verify,
             Kind.VERIFY_KEY: self._verify,
+            Kind.ADD_KEY: self._add_key,
         }
         corrected = step_corrector(self._migration, self._connection)
         activity = activity_of(self._connection)
@@ -152,6 +154,15 @@ class Runner:
                 self._execute(f"{drop};\n{add}")
             self._transaction(validate)
 
+    def _add_key(self, step: Step) -> None:
+        """The key commits together with the position, so one of that name is this step's only if the step has begun."""
+        add, validate = statement_texts(step.sql)
+        table, _, name = validate.rpartition(" VALIDATE CONSTRAINT ")
+        if self.reached and self.reached.begun:  # the key may have been dropped since
+            add = f"DO $syzygy$ BEGIN {add}; EXCEPTION WHEN duplicate_object THEN NULL; END $syzygy$"
+        with self._begun(lambda: self._execute(f"{table} DROP CONSTRAINT IF EXISTS {name}"), first=add):
+            self._transaction(validate)
+
     def _backfill(self, step: Step) -> None:
         """A resumed backfill reads the table from its start, and writes only the remaining rows."""
         update = step.sql.rstrip(";")
@@ -183,9 +194,10 @@ class Runner:
         return time.monotonic() - began
 
     @contextmanager
-    def _begun(self, clean_up: Callable[[], object]) -> Iterator[None]:
-        """For a step that commits more than once."""
+    def _begun(self, clean_up: Callable[[], object], first: str = "") -> Iterator[None]:
+        """For a step that commits more than once. The SQL in `first` commits together with the position."""
         with self._moving(Reached(self._migration.steps, self._done, True)):
+            self._execute(first)
             session = self._connection.connection
         try:
             yield
@@ -218,11 +230,12 @@ class Runner:
         try:
             yield
         except DatabaseError as error:
-            hints = (f"hint: {one}" for one in (*unvalidated_hints(self._connection, error), *self._hints(step, state_of(error))))
+            hints = (f"hint: {one}" for one in (*unvalidated_hints(self._connection, error), *self._hints(step, error)))
             error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *hints]),)
             raise
 
-    def _hints(self, step: Step, state: str) -> Iterator[str]:
+    def _hints(self, step: Step, error: DatabaseError) -> Iterator[str]:
+        state = state_of(error)
         command = partial(_command, self._migration, self._connection)
         if step.hint:
             yield step.hint
@@ -233,7 +246,10 @@ class Runner:
             yield f"To undo the earlier steps, run: {command('--abandon')}"
         if state == _RAISED:
             schema = f" --schema={shlex.quote(self._connection.schema_name)}" if has_tenants(self._connection) else ""
-            yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')}{schema} (with --flag=… for a flag of split)"
+            yield f"To write steps for the table's own triggers and indexes, run: {command('--inspect')}{schema}"
+            for flag in _FLAGS_OF_GUARDS:
+                if flag in str(error):
+                    yield f"To also accept what the message describes, run: {command('--inspect')}{schema} --flag={flag}"
         if state in (_RAISED, *_UNSUPPORTED) and not self._migration.finished_by:
             yield f"To apply the migration as written, with its locks, run: {command('--remove')}"
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "applier/progress.h"
+#include "applier/repeat.h"
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
 #include "migration/effects/effects.h"
@@ -10,13 +11,15 @@
 namespace syzygy::applier {
 
 EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Validation& validation) {
-  if (auto ended = run_on_behalf(index, {validation.drop(), validation.add()}, Leftover::kNothing)) return ended;
+  EarlyResult not_added = validation.replaces
+                              ? run_on_behalf(index, {validation.drop(), validation.add()}, Leftover::kNothing)
+                              : add_key(index, validation);
+  if (not_added) return not_added;
   EarlyResult ended = run_on_behalf(index, {validation.validate()}, Leftover::kResumes);
   auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr;
-  const std::string remains =
-      "Until the migration is rerun, a temporary constraint rejects the writes that "
-      "violate it. To remove it now, run:\n" +
-      validation.drop() + ";";
+  const std::string remains = "Until the migration is rerun, " +
+                              std::string(validation.replaces ? "a temporary constraint" : "the new key") +
+                              " rejects the writes that violate it. To remove it now, run:\n" + validation.drop() + ";";
   // Dropping it needs a lock, which an applier that was told to stop must not wait for.
   if (ended && std::holds_alternative<Cancelled>(*ended)) {
     report(context_.progress,
@@ -24,7 +27,7 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
   }
   if (failed == nullptr) return ended;
 
-  failed->nothing_left = !run_on_behalf(index, {validation.drop()}, Leftover::kResumes);
+  failed->nothing_left = !drop(index, validation);
   failed->message = failed->file + ":" + std::to_string(failed->line) + ": " + failed->cause;
   const bool about_rows = db_.classify(failed->sql_state) == db::ErrorClass::kInvalidData;
   failed->message += "\ndetail: migration " + step_.step.id.value + " was not applied, because the rows of " +
@@ -34,8 +37,54 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
   return ended;
 }
 
+EarlyResult ConstraintValidator::add_key(std::size_t index, const migration::Validation& key) {
+  // The operator may have dropped the key of an interrupted run, as its warning advises.
+  const std::string add_unless_there =
+      "DO $syzygy$ BEGIN " + key.add() + "; EXCEPTION WHEN duplicate_object THEN NULL; END $syzygy$";
+  return with_locks(index, {key.add()}, Leftover::kNothing,
+                    [&](LockWaiter& waiter, const db::RunOptions& waits) -> db::Sql<void> {
+                      const StepId& id = step_.step.id;
+                      const auto mark = SYZYGY_TRY(ledger_.begun(id));
+                      const bool resumes = mark && mark->reached == key_added(step_);
+                      SYZYGY_TRY(ledger_.write_begun(context_.run, step_.step));
+                      SYZYGY_TRY(ledger_.write_begun_ended(id, kResumable));
+                      SYZYGY_TRY(ledger_.write_reached(context_.run, id, key_added(step_)));
+                      return submit(index, {resumes ? add_unless_there : key.add()}, waiter, waits);
+                    });
+}
+
+EarlyResult ConstraintValidator::drop(std::size_t index, const migration::Validation& validation) {
+  return with_locks(index, {validation.drop()}, Leftover::kResumes,
+                    [&](LockWaiter& waiter, const db::RunOptions& waits) -> db::Sql<void> {
+                      if (!validation.replaces) SYZYGY_TRY(ledger_.forget_begun(step_.step.id));
+                      return submit(index, {validation.drop()}, waiter, waits);
+                    });
+}
+
 EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vector<std::string>& statements,
                                                Leftover left) {
+  return with_locks(index, statements, left, [&](LockWaiter& waiter, const db::RunOptions& waits) {
+    return submit(index, statements, waiter, waits);
+  });
+}
+
+db::Sql<void> ConstraintValidator::submit(std::size_t index, const std::vector<std::string>& statements,
+                                          LockWaiter& waiter, const db::RunOptions& waits) {
+  auto done = db_.write({"set local client_min_messages = warning"});
+  if (done) done = StatementSender(runner_).submit_settings(index, waits);
+  for (std::size_t i = 0; i < index; ++i) {
+    if (sets_lock_timeout(step_, i)) waiter.note_migration_timeout();
+  }
+  if (done) done = waiter.take_locks(index);
+  for (const std::string& statement : statements) {
+    if (done) done = db_.submit({statement, index}, waits);
+  }
+  return done ? db_.reset_session() : done;
+}
+
+EarlyResult ConstraintValidator::with_locks(
+    std::size_t index, const std::vector<std::string>& statements, Leftover left,
+    const std::function<db::Sql<void>(LockWaiter&, const db::RunOptions&)>& body) {
   db::LockRequest request{.wanted = {}, .settings = lock_request(step_, 0, index).settings};
   for (const std::string& statement : statements) {
     migration::Effects its =
@@ -45,26 +94,17 @@ EarlyResult ConstraintValidator::run_on_behalf(std::size_t index, const std::vec
   }
   LockWaiter waiter = runner_.lock_waiter(std::move(request));
   waiter.allow_reconnect();
-  const TransactionBody body = [&](const db::RunOptions& waits) {
+  const TransactionBody while_pending = [&](const db::RunOptions& waits) {
     auto done = runner_.require_pending();
     if (done) done = runner_.pin_server();
-    if (done) done = db_.write({"set local client_min_messages = warning"});
-    if (done) done = StatementSender(runner_).submit_settings(index, waits);
-    for (std::size_t i = 0; i < index; ++i) {
-      if (sets_lock_timeout(step_, i)) waiter.note_migration_timeout();
-    }
-    if (done) done = waiter.take_locks(index);
-    for (const std::string& statement : statements) {
-      if (done) done = db_.submit({statement, index}, waits);
-    }
-    return done ? db_.reset_session() : done;
+    return done ? body(waiter, waits) : done;
   };
   return runner_.in_transaction({.kill_points = {"target_batch_before_commit", "target_batch_after_commit"},
                                  .left = left,
                                  .waiter = &waiter,
                                  .statement = index,
                                  .what = statement_excerpt(statements.back())},
-                                body);
+                                while_pending);
 }
 
 }  // namespace syzygy::applier

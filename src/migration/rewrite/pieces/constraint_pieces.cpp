@@ -1,12 +1,51 @@
 #include "migration/rewrite/pieces/constraint_pieces.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::recipes {
+namespace {
+
+// The validation of that constraint in the existing steps. `name` is as SQL spells it.
+std::optional<Validation> written_validation(const Context& context, const std::string& name) {
+  for (const GeneratedStep& step : context.options.written_steps) {
+    for (const Statement& statement : statements_of(Dialect::kPostgres, step.up).value_or(std::vector<Statement>{})) {
+      if (auto validation = read_validation(statement.text); validation && validation->name == name) return validation;
+    }
+  }
+  return std::nullopt;
+}
+
+// Whether another constraint has that name until the migration drops or renames it.
+bool reuses_name(const Context& context, const Action& action, const std::string& name) {
+  return context.initial.constraint(action.object, name) != nullptr ||
+         context.memory.dropped_constraints.contains(apart_key(action.object, name));
+}
+
+// Adds the foreign key under its final name, and validates it.
+Piece named_key_piece(const Context& context, Stage stage, const Action& action, const Apart& key,
+                      Validation validation) {
+  validation.name = sql_name(key.name);
+  Piece piece = verification_piece(stage, 0, validation);
+  piece.undo = constraint_removal(action.object, key.name, key.kind);
+  piece.purpose = {"add_" + key.name, "add and validate constraint " + key.name + " of " + describe(action.object)};
+  piece.rank = Piece::Rank::kAuxiliary;
+  if (action.is<op::AddConstraint>()) {
+    Action named = action;
+    named.part = key.name;
+    piece.acts_as = context.analysis_of(named);
+    piece.rank = Piece::Rank::kPrincipal;
+    piece.down = {};  // the author's down migration drops the key
+  }
+  return piece;
+}
+
+}  // namespace
 
 std::string name_for(const Context& context, const Action& constraint, std::span<const std::string> also_taken) {
   if (!constraint.part.empty()) return constraint.part;
@@ -73,21 +112,30 @@ Piece key_index_piece(const Context& context, Stage stage, std::size_t step, con
 
 bool can_verify(const Context& context, const Apart& constraint) {
   if (constraint.kind != ConstraintKind::kForeignKey) return constraint.check.has_value();
-  // Steps that add the key under its own name may have run.
-  const bool is_written = context.options.has_written("VALIDATE CONSTRAINT " + sql_name(constraint.name) + ";");
+  // Steps that add the key in one transaction, and validate it in the next, may have run.
+  const std::string name = sql_name(constraint.name);
+  const bool is_written =
+      context.options.has_written("VALIDATE CONSTRAINT " + name + ";") && !written_validation(context, name);
   return constraint.check && context.options.has_new_recipes && !is_written;
 }
 
 void append_verified(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check) {
   const std::string name = sql_name(check.name);
   const std::string pending = constraint_name(action, check.name, "pending");
+  const bool is_key = check.kind == ConstraintKind::kForeignKey;
+  const std::optional<Validation> written = written_validation(context, sql_name(pending));  // it may have run
   const Validation validation{.table = check.check->table,
                               .name = sql_name(pending),
                               .check = check.check->condition,
                               .hint = "Constraint " + name + " was not added to " + context.table_of(action) +
                                       ", and the application can still write. Correct the rows that violate it, then "
                                       "rerun the migration.",
-                              .is_foreign_key = check.kind == ConstraintKind::kForeignKey};
+                              .is_foreign_key = is_key,
+                              .replaces = !is_key || (written && written->replaces)};
+  if (is_key && !written && !reuses_name(context, action, check.name)) {
+    pieces.push_back(named_key_piece(context, stage, action, check, validation));
+    return;
+  }
   const std::string subject = "constraint " + check.name + " of " + describe(action.object);
   pieces.push_back(verification_piece(stage, 0, validation));
   pieces.back().purpose = {"validate_" + check.name, "validate " + subject + " under a temporary name"};

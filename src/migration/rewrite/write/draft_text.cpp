@@ -266,7 +266,8 @@ std::string ignores_to_repeat(const SplitDraft& draft, const Piece& piece) {
   std::string text;
   const bool runs_twice =
       piece.subject().is<op::ChangeRows>() && draft.options.runs_twice(draft.up.statements[piece.statement].place.line);
-  const bool adds_key = piece.subject().is<op::CreateIndex>() || piece.kind == StepKind::kVerifyKey;
+  const bool adds_key =
+      piece.subject().is<op::CreateIndex>() || piece.kind == StepKind::kVerifyKey || piece.kind == StepKind::kAddKey;
   if (!piece.principal() && !runs_twice && !adds_key) return text;
   for (const Comment& comment : draft.up.statements[piece.statement].comments) {
     const auto ignore = read_ignore(comment);

@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "migration/sql/generated/pattern.h"
 
 namespace syzygy::migration {
 namespace {
 
+constexpr std::string_view kReplacement = "  ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {name};\n";
 constexpr std::string_view kValidationBody = R"(
 DECLARE
   failure text;
@@ -29,13 +32,12 @@ BEGIN
 END
 )";
 
-// The pattern of the block for one kind of constraint.
-std::string body_for(bool is_foreign_key) {
+// The pattern of the block, in the form that the flags of `form` select.
+std::string body_for(const Validation& form) {
   constexpr std::string_view kPlaceholder = "{keyword}";
-  Validation kind;
-  kind.is_foreign_key = is_foreign_key;
   std::string body(kValidationBody);
-  return body.replace(body.find(kPlaceholder), kPlaceholder.size(), kind.keyword());
+  if (!form.replaces) body.erase(body.find(kReplacement), kReplacement.size());
+  return body.replace(body.find(kPlaceholder), kPlaceholder.size(), form.keyword());
 }
 
 }  // namespace
@@ -48,17 +50,18 @@ std::string Validation::drop() const { return "ALTER TABLE " + table + " DROP CO
 
 std::string validation_sql(const Validation& validation) {
   return "DO $syzygy$" +
-         fmt::format(kValidationBody, fmt::arg("table", validation.table), fmt::arg("name", validation.name),
-                     fmt::arg("keyword", validation.keyword()), fmt::arg("check", validation.check),
+         fmt::format(fmt::runtime(body_for(validation)), fmt::arg("table", validation.table),
+                     fmt::arg("name", validation.name), fmt::arg("check", validation.check),
                      fmt::arg("hint", "$syzygy_hint$" + validation.hint + "$syzygy_hint$")) +
          "$syzygy$";
 }
 
 std::optional<Validation> read_validation(std::string_view statement) {
-  for (const bool is_foreign_key : {false, true}) {
-    const auto found = match_do_block(statement, body_for(is_foreign_key));
+  for (const auto& [is_foreign_key, replaces] : {std::pair{false, true}, {true, true}, {true, false}}) {
+    const auto found = match_do_block(statement, body_for({"", "", "", "", is_foreign_key, replaces}));
     const auto hint = found ? literal_value(found->at("hint")) : std::nullopt;
-    if (hint) return Validation{found->at("table"), found->at("name"), found->at("check"), *hint, is_foreign_key};
+    if (hint)
+      return Validation{found->at("table"), found->at("name"), found->at("check"), *hint, is_foreign_key, replaces};
   }
   return std::nullopt;
 }

@@ -14,6 +14,7 @@ _KEYWORDS = {
     "backfill": ("UPDATE ", "  SET ", "  WHERE "),
     "verify": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  CHECK "),
     "verify-key": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  FOREIGN KEY "),
+    "add-key": ("ALTER TABLE ", "  ADD CONSTRAINT ", "  FOREIGN KEY "),
 }
 SKIP_TRIGGERS, SKIP_TRIGGERS_IF_ALLOWED = "skip-triggers", "skip-triggers-if-allowed"
 _SKIPPING_TRIGGERS = """DO $syzygy$
@@ -45,13 +46,26 @@ class Verification(NamedTuple):
     check: str  # what follows CHECK or FOREIGN KEY
     hint: str = ""
     is_foreign_key: bool = False
+    replaces: bool = True  # it first drops a constraint of that name, which blocks reads even if there is none
+
+    @classmethod
+    def of_kind(cls, kind: str, table: str, name: str, check: str, hint: str) -> "Verification":
+        return cls(table, name, check, hint, is_foreign_key=kind != "verify", replaces=kind != "add-key")
+
+    @property
+    def kind(self) -> str:
+        """Of its step, and the name of its directive."""
+        if not self.replaces:
+            return "add-key"
+        return "verify-key" if self.is_foreign_key else "verify"
 
     def sql(self) -> str:
         alter, keyword = f"ALTER TABLE {self.table}", "FOREIGN KEY" if self.is_foreign_key else "CHECK"
-        return (
-            f"{alter} DROP CONSTRAINT IF EXISTS {self.name};\n{alter} ADD CONSTRAINT {self.name} {keyword} {self.check} NOT VALID;\n"
-            f"{alter} VALIDATE CONSTRAINT {self.name};"
-        )
+        drop = f"{self.drop()}\n" if self.replaces else ""
+        return f"{drop}{alter} ADD CONSTRAINT {self.name} {keyword} {self.check} NOT VALID;\n{alter} VALIDATE CONSTRAINT {self.name};"
+
+    def drop(self) -> str:
+        return f"ALTER TABLE {self.table} DROP CONSTRAINT IF EXISTS {self.name};"
 
 
 TypedStatement = Union[Backfill, Verification]
@@ -86,7 +100,7 @@ def lines_for_typed(statement: TypedStatement, hint_name: str) -> List[str]:
     if isinstance(statement, Backfill):
         directive = Directive("backfill", [statement.triggers] * bool(statement.triggers), {})
     else:
-        directive = Directive("verify-key" if statement.is_foreign_key else "verify", [], {"hint": hint_name} if statement.hint else {})
+        directive = Directive(statement.kind, [], {"hint": hint_name} if statement.hint else {})
     clauses = (keyword + clause.replace("\n", "\n@+") for keyword, clause in zip(_KEYWORDS[directive.name], statement[:3]))
     return ("\n".join([f"@{directive}", *clauses]) + ";").split("\n")
 
@@ -121,7 +135,7 @@ class Document:
         if directive.name == "backfill":
             return Backfill(table, second, third, "".join(directive.words[:1]))
         hint = [f"@include {directive.options['hint']}"] if "hint" in directive.options else []
-        return Verification(table, second, third, "\n".join(self._expanded(hint, 0)), directive.name == "verify-key")
+        return Verification.of_kind(directive.name, table, second, third, "\n".join(self._expanded(hint, 0)))
 
     def _expanded(self, lines: Sequence[str], depth: int) -> Iterator[str]:
         for line in lines:

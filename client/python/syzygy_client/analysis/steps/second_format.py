@@ -35,7 +35,7 @@ def _step(document: Document, section: Section) -> Step:
     marker = section.marker
     _, name, *rest = marker.words
     kind = Kind(name)
-    if kind in (Kind.BACKFILL, Kind.VERIFY, Kind.VERIFY_KEY):
+    if kind in (Kind.BACKFILL, Kind.VERIFY, Kind.VERIFY_KEY, Kind.ADD_KEY):
         step = typed_step(marker.remark, document.statement_of(section))
     else:
         index, table = (marker.options.get(key, "") for key in ("index", "table"))

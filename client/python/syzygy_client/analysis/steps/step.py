@@ -17,6 +17,7 @@ class Kind(enum.Enum):
     BACKFILL = "backfill"  # Backfill.sql()
     VERIFY = "verify"  # Verification.sql()
     VERIFY_KEY = "verify-key"  # the same, of a foreign key
+    ADD_KEY = "add-key"  # the same, but it replaces no constraint
 
 
 @dataclass(frozen=True)
@@ -40,5 +41,4 @@ def for_transaction(down: str) -> str:
 def typed_step(title: str, statement: TypedStatement, down: Optional[str] = None) -> Step:
     if isinstance(statement, Backfill):
         return Step(Kind.BACKFILL, title, statement.sql(), down, table=statement.table, statement=statement)
-    kind = Kind.VERIFY_KEY if statement.is_foreign_key else Kind.VERIFY
-    return Step(kind, title, statement.sql(), down, hint=statement.hint, statement=statement)
+    return Step(Kind(statement.kind), title, statement.sql(), down, hint=statement.hint, statement=statement)
