@@ -497,7 +497,8 @@ TEST(Recipes, FireUpdateTriggersOnlyWithPermission) {
   for (const char* change : {kWiden, kRename})
     EXPECT_THAT(files_of(table, change), testing::Contains(pre_deploy("session_replication_role = replica")));
   for (const char* change : {kWiden, kRename, kVolatileDefault, kDerived}) {
-    EXPECT_THAT(files_of(table, change, allowed).front(), pre_deploy("<> ALL (ARRAY['touch']::text[])"));
+    EXPECT_THAT(files_of(table, change, allowed).front(),
+                AllOf(pre_deploy("ADD COLUMN"), testing::Not(HasSubstr("has not accepted"))));
     EXPECT_THAT(files_of(table + "DROP TRIGGER touch ON t", change).front(), pre_deploy("<> ALL (ARRAY[]::text[])"));
   }
 }

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "base/text.h"
 #include "migration/rewrite/questions/further_questions.h"
 #include "migration/rewrite/questions/stage_answers.h"
+#include "migration/rewrite/sql/preconditions.h"
 #include "migration/rewrite/write/steps_binding.h"
 #include "migration/rewrite/write/steps_layout.h"
 #include "migration/rules/rules.h"
@@ -27,6 +29,16 @@ Draft refused(std::string reason, std::vector<migration::Diagnostic> refusals) {
 }
 
 Draft refused(const Error& error) { return refused(error.reason, {migration::diagnostic_of(error)}); }
+
+// A new --allow-triggers changes the first guard against triggers, so that step and the later ones cannot be kept.
+std::span<const migration::GeneratedStep> steps_to_keep(const migration::StepsFile& file,
+                                                        const migration::SplitOptions& options) {
+  if (!options.allow_triggers || file.answers.contains("--allow-triggers")) return file.steps;
+  const auto has_guard = [](const migration::GeneratedStep& step) {
+    return step.up.text.contains(migration::kUnacceptedTrigger);
+  };
+  return {file.steps.begin(), std::ranges::find_if(file.steps, has_guard)};
+}
 
 }  // namespace
 
@@ -75,7 +87,7 @@ Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& an
   if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
   options.writes_steps = writes_steps_;
   options.unreleased = unreleased_;
-  if (of_.migration.steps_file) options.written_steps = of_.migration.steps_file->steps;
+  if (of_.migration.steps_file) options.written_steps = steps_to_keep(*of_.migration.steps_file, options);
   options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir, written_));
   options.rejects_null = migration::declared_harm(migration::kNullInRequiredColumn, of_.project.severities);
   options.effects = of_.schema.effects;

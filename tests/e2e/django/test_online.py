@@ -457,6 +457,33 @@ class ApplyingTest(OnlineTest):
         self.assertEqual(self.shop.query(keys), [(True,)])
         self.assert_nothing_is_left()
 
+    def test_a_new_foreign_key_waits_for_no_reader_and_spares_one_of_its_name(self) -> None:
+        self.execute("ALTER TABLE shop_order ADD parent bigint")
+        key = "ALTER TABLE shop_order ADD CONSTRAINT its_parent FOREIGN KEY (parent) REFERENCES shop_order"
+        self.converted(f'migrations.RunSQL("{key}")', "--stage=post_deploy")
+        keys = "SELECT conname::text, convalidated FROM pg_constraint WHERE contype = 'f'"
+        self.execute(f"{key} NOT VALID")
+        self.assertIn("already exists", self.manage("migrate", code=1))
+        self.assertEqual(self.shop.query(keys), [("its_parent", False)])
+        self.execute("ALTER TABLE shop_order DROP CONSTRAINT its_parent")
+        with self.postgres.connect(self.shop.database) as report:
+            report.execute("BEGIN; SELECT FROM shop_order")
+            self.manage("migrate")
+        self.assertEqual(self.shop.query(keys), [("its_parent", True)])
+
+    def test_a_killed_foreign_key_is_abandoned_or_resumed(self) -> None:
+        self.execute("ALTER TABLE shop_order ADD parent bigint")
+        key = "ALTER TABLE shop_order ADD CONSTRAINT its_parent FOREIGN KEY (parent) REFERENCES shop_order"
+        self.converted(f'migrations.RunSQL("{key}")', "--stage=post_deploy")
+        dying = "import os, syzygy_client.online.runner as runner\nrunner.Runner._transaction = lambda *_: os._exit(9)\n"
+        for command, left in ((("syzygysplit", "shop.0002", "--abandon"), []), (("migrate",), [(True,)])):
+            self.shop.write("shop/models.py", dying)
+            self.manage("migrate", code=9)
+            self.shop.write("shop/models.py", "")
+            self.assertEqual(self.shop.query("SELECT convalidated FROM pg_constraint WHERE contype = 'f'"), [(False,)])
+            self.manage(*command)
+            self.assertEqual(self.shop.query("SELECT convalidated FROM pg_constraint WHERE contype = 'f'"), left)
+
     def test_a_key_that_stays_is_removed_and_added_again_as_the_error_advises(self) -> None:
         key = "ADD parent bigint DEFAULT 9999, ADD CONSTRAINT its_parent FOREIGN KEY (parent) REFERENCES shop_order NOT VALID"
         self.execute(f"ALTER TABLE shop_order {key}")
@@ -508,6 +535,17 @@ class ApplyingTest(OnlineTest):
         self.manage("syzygylint", "--no-cache")
         self.manage("migrate")
         self.assertEqual((self.shop.query("SELECT sum(note) FROM shop_order"), self.indexes()), ([(4501500,)], {"by_hand": True}))
+
+    def test_allowed_triggers_include_one_that_no_migration_creates(self) -> None:
+        self.execute(
+            "CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';"
+            "CREATE TRIGGER audit AFTER UPDATE ON shop_order FOR EACH ROW EXECUTE FUNCTION pass()"
+        )
+        self.converted(RENAME)
+        self.assertIn("--inspect --flag=--allow-triggers", self.manage("migrate", code=1))
+        self.manage("syzygysplit", "shop.0002_change", "--flag=--allow-triggers")
+        self.manage("migrate")
+        self.assertEqual(self.columns(), ["remark"])
 
     def test_a_foreign_key_is_altered_and_renamed_without_being_validated_again(self) -> None:
         self.models(NOTE, 'parent = ForeignKey("self", CASCADE, null=True)')

@@ -133,7 +133,7 @@ class VerificationTest(SplitFilesTest):
         self.post_deploy("migrate")
         self.assertEqual(self.values("sku"), ["a", "b", "mine"])
 
-    def test_guard_accepts_only_the_triggers_that_split_named(self) -> None:
+    def test_allowed_triggers_include_those_that_no_migration_creates(self) -> None:
         self.project.write(m0001_base=ITEMS + ROWS + AUDIT + "ALTER TABLE items ENABLE ALWAYS TRIGGER known_audit;", m0002_change=WIDEN)
         refused = self.try_split()
         self.assertEqual(refused.code, REFUSED, refused.err)
@@ -142,12 +142,9 @@ class VerificationTest(SplitFilesTest):
         self.assertEqual(self.try_split("--allow-triggers").code, 0)
         self.migrate("--to", "0001")
         self.execute(UNKNOWN_TRIGGER)
-        self.assertIn("unknown_audit", self.migrate("--pre-deploy", code=STEP_FAILED))
-        self.assertEqual(self.columns(), ORIGINAL_COLUMNS)
-        self.assert_no_helpers()
-        self.execute("DROP TRIGGER unknown_audit ON items")
         self.migrate()
-        self.assertEqual(self.values("id", "audit"), [1, 2])
+        self.assert_no_helpers()
+        self.assertEqual(set(self.values("id", "audit")), {1, 2})
         self.assertEqual(self.values("qty"), [10, 20])
 
     def test_guard_stops_on_a_trigger_that_copies_rows_by_position(self) -> None:

@@ -76,6 +76,16 @@ bool fires_triggers_anyway(const Context& context) {
          !may_change_inputs(context, action);
 }
 
+// In steps that may have run, --allow-triggers has accepted only the triggers that split knew.
+bool accepts_any_trigger(const SplitOptions& options) {
+  return options.allow_triggers && !options.has_written(kUnacceptedTrigger);
+}
+
+// Whether the steps must work on a table that has UPDATE triggers.
+bool expects_triggers(const Context& context, const ObjectName& table) {
+  return accepts_any_trigger(context.options) || !update_triggers(context.schema, table).empty();
+}
+
 Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions& preconditions,
                                     const std::string& what) {
   const std::vector<std::string> triggers = update_triggers(context.schema, preconditions.table);
@@ -154,8 +164,8 @@ void note_unvalidated_checks(const Context& context, const ObjectName& table, co
 Triggers backfill_triggers(const Context& context, const Preconditions& preconditions) {
   using Recipe = Preconditions::Recipe;
   const bool only_copies = preconditions.recipe != Recipe::kDefault && preconditions.recipe != Recipe::kDerive;
-  const bool knows_any = !update_triggers(context.schema, preconditions.table).empty();
-  if (!context.skips_triggers() && (!only_copies || !knows_any)) return Triggers::kFire;
+  if (!context.skips_triggers() && (!only_copies || !expects_triggers(context, preconditions.table)))
+    return Triggers::kFire;
   return context.options.allow_triggers ? Triggers::kSkipIfAllowed : Triggers::kSkip;
 }
 
@@ -181,6 +191,7 @@ Result<std::string> guard_for(const Context& context, const Preconditions& preco
   auto tolerated = SYZYGY_TRY(tolerate_triggers(context, preconditions, what));
   SYZYGY_TRY(check_publications(context, preconditions, what));
   tolerated.publications = context.options.allow_published;
+  tolerated.any_trigger = accepts_any_trigger(context.options);
   return guard_sql(preconditions, tolerated);
 }
 
@@ -261,8 +272,7 @@ Pieces bridge_pieces(const Context& context, const Action& action, const Precond
   const std::string& subject = action.is<op::Rename>() ? new_name_of(action) : preconditions.column;
   // Unless the author has accepted some of the table's triggers, the guard makes sure that the backfill fires none.
   const bool may_fire_triggers =
-      fires_triggers_anyway(context) ||
-      (context.options.allow_triggers && !update_triggers(context.schema, action.object).empty());
+      fires_triggers_anyway(context) || (context.options.allow_triggers && expects_triggers(context, action.object));
   const Backfill fill{.table = bridge.table,
                       .set = bridge.backfill,
                       .where = "NOT (" + bridge.condition + ")" + (may_fire_triggers ? "" : " AND " + bridge.bypass()),

@@ -316,9 +316,14 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
   if (!context.answer && renames_key(context, action)) return ask_about_renamed_key(context, action);
 
   const Bridge bridge = renaming_bridge(context, action);
+  const auto watch = PrivilegeWatch::of_column(bridge.table, action.part, new_name_of(action), bridge.function);
+  // Steps without the watch may have run.
+  const bool watches =
+      !context.options.has_written(bridge.function + "()") || context.options.has_written(watch.record_prefix());
   // The old column keeps its constraints, indexes, default and privileges: it is the one that stays.
   std::string swap = guarded_block(
-      drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify")),
+      drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify"),
+                     watches ? watch.lost_changes() : ""),
       bridge.remove() + ";\n" + context.statement);
   Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, bridge.verification(), std::move(swap));
   pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, new_name_of(action));
@@ -333,7 +338,8 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
                              copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " +
                                                  as_sql_text(bridge.table) +
                                                  "::regclass AND attname = " + as_sql_text(action.part),
-                                             as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text"));
+                                             as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text") +
+                             (watches ? watch.record() : ""));
   pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
   pieces.back().down.sql += privileges;
   add_indexes_for_new_name(context, pieces, action, indexes);

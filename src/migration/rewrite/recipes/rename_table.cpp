@@ -82,6 +82,18 @@ std::string no_more_open(const std::string& view, const std::string& table) {
                      as_sql_text(view), doubled(view), as_sql_text(table));
 }
 
+std::string require_kept_privileges(const PrivilegeWatch& watch, const std::string& view) {
+  return fmt::format(R"(  SELECT reason INTO problem FROM (
+    {}
+  ) AS problems (reason);
+  IF problem IS NOT NULL THEN
+    RAISE EXCEPTION '%: %', {}, problem
+      USING HINT = 'The table and the view are intact. Remove the cause and rerun this migration.';
+  END IF;
+)",
+                     watch.lost_changes(), as_sql_text("cannot drop view " + view));
+}
+
 // `filter` continues the condition on the columns.
 std::string copy_defaults(const std::string& view, const std::string& table, const std::string& filter) {
   return fmt::format(R"(  FOR given IN
@@ -160,6 +172,9 @@ Replacement rename_table(const Context& context, const Action& action, const Cla
   const std::string table = context.name_beside(action, before ? new_name_of(action) : action.object.name);
   const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
   const std::string of_table = as_sql_text(table) + "::regclass";
+  const auto watch = PrivilegeWatch::of_view(table, view);
+  // Steps without the watch may have run.
+  const bool watches = !context.options.has_written(create) || context.options.has_written(watch.record_prefix());
   const std::string privileges =
       granting_block(same_defaults(context, action, view, table) + same_owner(view, table) + no_more_open(view, table) +
                      copy_privileges("pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = " + of_table +
@@ -167,13 +182,18 @@ Replacement rename_table(const Context& context, const Action& action, const Cla
                                      as_sql_text("ON " + view) + "::text") +
                      copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " + of_table +
                                          " AND attnum > 0 AND NOT attisdropped",
-                                     "format('(%I) ON %s', attname, " + as_sql_text(view) + ")"));
+                                     "format('(%I) ON %s', attname, " + as_sql_text(view) + ")") +
+                     (watches ? watch.record() : ""));
   const Undo undo = reversal_of(Action(op::CreateView{}, view_name), context.initial);
   Pieces pieces{auxiliary_piece(Stage::kPreDeploy, 0, create, undo, "DROP VIEW IF EXISTS " + view),
                 auxiliary_piece(Stage::kPreDeploy, 0, privileges, undo),
                 auxiliary_piece(Stage::kPostDeploy, 0, "DROP VIEW " + view, obstacle_in(Action(op::Drop{}, view_name)),
                                 create + ";\n" + privileges)};
   pieces[1].acts_as = analyze_statement(Dialect::kPostgres, create);
+  if (watches) {
+    pieces.back().acts_as = analyze_statement(Dialect::kPostgres, pieces.back().text);
+    pieces.back().text = guarded_block(require_kept_privileges(watch, view), pieces.back().text);
+  }
   if (!before)
     pieces.back().down.order = Piece::Down::Order::kAfterAuthors;  // the author's down migration frees the name
   pieces.insert(before ? pieces.begin() : pieces.end(), principal_piece(*context.answer));

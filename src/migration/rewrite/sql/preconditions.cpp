@@ -259,7 +259,7 @@ Queries table_queries(const Preconditions& preconditions, const Tolerated& toler
   const Recipe recipe = preconditions.recipe;
   const Conversion& conversion = preconditions.conversion;
   for (const char* query : {kInheritance, kRowSecurity, kRules}) add(query);
-  add(kFiredTriggers, tolerated.triggers);
+  if (!tolerated.any_trigger) add(kFiredTriggers, tolerated.triggers);
   if (layout_change(preconditions)) {
     for (const char* query : {kTriggerOrder, kPositionalTriggers}) add(query);
   }
@@ -293,6 +293,16 @@ IF current_setting('{prepares}', true) = 'on' THEN
 END IF;
 )",
                      fmt::arg("passed", passed), fmt::arg("guard", guard), fmt::arg("prepares", kPrepareSwapSetting));
+}
+
+// `acls` selects whether the object is the stand-in, how GRANT names the original, and the ACL. A grant option counts
+// as a privilege of its own. The owner needs no entry, and the entries of a table appear only with its first GRANT.
+std::string privileges_in(const std::string& acls, const std::string& table) {
+  return fmt::format(R"(({}) AS acls (is_stand_in, target, acl), aclexplode(acl),
+        (VALUES (false), (true)) AS options (is_option),
+        LATERAL (SELECT privilege_type || ' ' || target, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC')) AS named (privilege, who)
+        WHERE (is_grantable OR NOT is_option) AND grantee <> (SELECT relowner FROM pg_class WHERE oid = {}::regclass))",
+                     acls, as_sql_text(table));
 }
 
 }  // namespace
@@ -388,7 +398,7 @@ std::string guard_sql(const Preconditions& preconditions, const Tolerated& toler
 }
 
 std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,
-                           const std::string& constraint) {
+                           const std::string& constraint, const std::string& further) {
   Queries queries{fmt::format(fmt::runtime(kUnverified), fmt::arg("table", as_sql_text(preconditions.table_sql)),
                               fmt::arg("own", as_sql_text(constraint))),
                   dependents_query(preconditions, constraint)};
@@ -396,9 +406,63 @@ std::string drop_guard_sql(const Preconditions& preconditions, const std::string
     queries.emplace_back(kForeignGrantor);
     queries.emplace_back(preconditions.not_null ? kNullable : kNotNull);
   }
+  if (!further.empty()) queries.push_back(further);
   return raise_on_first(preconditions, dropped, queries,
                         "cannot drop column " + dropped + " of " + preconditions.table_sql,
                         "Both columns are intact. Remove the cause and rerun this migration.");
+}
+
+PrivilegeWatch PrivilegeWatch::of_column(const std::string& table, const std::string& original, const std::string& copy,
+                                         const std::string& function) {
+  PrivilegeWatch watch;
+  watch.commented_ = "FUNCTION " + function + "()";
+  watch.address_ = "classoid = 'pg_proc'::regclass AND objoid = " + as_sql_text(function + "()") + "::regprocedure";
+  watch.held_ = privileges_in(fmt::format(R"(SELECT attname = {0}, {1}::text, attacl FROM pg_attribute
+          WHERE attrelid = {2}::regclass AND attname IN ({0}, {3}))",
+                                          as_sql_text(copy), as_sql_text("(" + sql_name(original) + ") ON " + table),
+                                          as_sql_text(table), as_sql_text(original)),
+                              table);
+  return watch;
+}
+
+PrivilegeWatch PrivilegeWatch::of_view(const std::string& table, const std::string& view) {
+  PrivilegeWatch watch;
+  watch.commented_ = "VIEW " + view;
+  watch.address_ = "classoid = 'pg_class'::regclass AND objsubid = 0 AND objoid = " + as_sql_text(view) + "::regclass";
+  watch.held_ = privileges_in(
+      fmt::format(
+          R"(SELECT oid = {0}::regclass, {1}::text, relacl FROM pg_class WHERE oid IN ({0}::regclass, {2}::regclass)
+          UNION ALL SELECT attrelid = {0}::regclass, format('(%I) %s', attname, {1}), attacl FROM pg_attribute
+            WHERE attrelid IN ({0}::regclass, {2}::regclass) AND attnum > 0 AND NOT attisdropped)",
+          as_sql_text(view), as_sql_text("ON " + table), as_sql_text(table)),
+      table);
+  return watch;
+}
+
+std::string PrivilegeWatch::record_prefix() const {
+  return "  EXECUTE format('COMMENT ON %s IS %L', " + as_sql_text(commented_) + ",";
+}
+
+std::string PrivilegeWatch::record() const {
+  return fmt::format(R"({} (
+      SELECT string_agg(ROW(privilege, who, is_option)::text, ' ')
+      FROM {} AND is_stand_in));
+)",
+                     record_prefix(), held_);
+}
+
+std::string PrivilegeWatch::lost_changes() const {
+  return fmt::format(
+      R"(SELECT 'privileges that were granted or revoked on it would be lost; to keep them, run: ' || string_agg(CASE
+        WHEN is_held THEN 'GRANT ' || privilege || ' TO ' || who || CASE WHEN is_option THEN ' WITH GRANT OPTION;' ELSE ';' END
+        ELSE 'REVOKE ' || CASE WHEN is_option THEN 'GRANT OPTION FOR ' ELSE '' END || privilege || ' FROM ' || who || ';' END, ' ' ORDER BY is_held, who, privilege, is_option)
+      FROM (SELECT privilege, who, is_option, bool_or(is_stand_in) AS is_held
+        FROM {}
+        GROUP BY privilege, who, is_option HAVING count(DISTINCT is_stand_in) = 1) AS differences
+      WHERE is_held <> EXISTS (SELECT FROM pg_description WHERE {}
+        AND strpos(description, ROW(privilege, who, is_option)::text) > 0)
+      HAVING count(*) > 0)",
+      held_, address_);
 }
 
 }  // namespace syzygy::migration

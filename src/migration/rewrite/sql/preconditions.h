@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "migration/rewrite/sql/conversion.h"
@@ -45,7 +46,11 @@ struct Tolerated {
   std::vector<std::string> triggers;  // that the backfill may fire
   bool skipped_triggers = false;      // all that it skips, provided that the role can
   bool publications = false;
+  bool any_trigger = false;  // also those that no migration creates
 };
+
+// Occurs in every guard that may stop for a trigger which the backfill would fire.
+inline constexpr std::string_view kUnacceptedTrigger = "which split --allow-triggers has not accepted";
 
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
 std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions);
@@ -66,9 +71,33 @@ std::string guard_sql(const Preconditions& preconditions, const Tolerated& toler
 std::string skipping_triggers_guard(const Preconditions& preconditions);
 
 // PL/pgSQL statements that raise an error unless `constraint` is validated and nothing else would be lost with the
-// column `dropped`. For guarded_block().
+// column `dropped`. `further` is another query that describes a loss. For guarded_block().
 std::string drop_guard_sql(const Preconditions& preconditions, const std::string& dropped,
-                           const std::string& constraint);
+                           const std::string& constraint, const std::string& further = {});
+
+// Watches the privileges of a stand-in: the column or view that a rename adds for one release, and then drops. A GRANT
+// or REVOKE on it would be lost. A comment records its first privileges, so that the guard can tell such a change from
+// one to the original, which stays.
+class PrivilegeWatch {
+ public:
+  // The comment goes on `function`, the bridge's trigger function. That and the tables are as SQL spells them.
+  static PrivilegeWatch of_column(const std::string& table, const std::string& original, const std::string& copy,
+                                  const std::string& function);
+  static PrivilegeWatch of_view(const std::string& table, const std::string& view);
+
+  // PL/pgSQL for the step that gives the stand-in its privileges.
+  [[nodiscard]] std::string record() const;
+  // How record() begins, whichever privileges it covers.
+  [[nodiscard]] std::string record_prefix() const;
+  // Selects a description of the changes that would be lost, with the statements that keep them; no row if there is
+  // none.
+  [[nodiscard]] std::string lost_changes() const;
+
+ private:
+  std::string commented_;  // what follows COMMENT ON
+  std::string address_;    // the same, as a condition on pg_description
+  std::string held_;       // a FROM clause with a row for each privilege of either object
+};
 
 // A WITH clause that defines part (id), the table and its partitions, and col, their pg_attribute rows for `column`.
 std::string with_column_sql(const std::string& table_sql, const std::string& column);
