@@ -1,6 +1,8 @@
 # GitLab CI: lint and check the migrations of a merge request. Include this from .gitlab-ci.yml, and set your image and your directory. The
 # findings appear in the job's log and, as a code quality report, in the merge request. The job does not run if no migration changed.
-# GitLab shows findings only if the target branch also has a report, so the second job writes an empty one there.
+# GitLab shows findings only if the target branch also has a report, so the last job writes an empty one there.
+# The job `migrations-replay` runs the branch's SQL as a superuser, which can read the job's variables. Limit every secret to the
+# environments that deploy, or protect it. The PostgreSQL image needs production's major version and extensions.
 migrations:
   image: $SYZYGY_IMAGE
   rules:
@@ -22,6 +24,18 @@ migrations:
     when: always
     reports:
       codequality: gl-code-quality-report.json
+
+migrations-replay:
+  extends: migrations
+  needs: [migrations]
+  services:
+    - name: postgres:17
+      alias: scratch
+  variables:
+    POSTGRES_HOST_AUTH_METHOD: trust
+  script:
+    - syzygy check "$MIGRATIONS" --scratch postgresql://postgres@scratch/postgres
+  artifacts: null
 
 migrations-on-the-default-branch:
   rules:

@@ -12,7 +12,7 @@ syzygy_library(syzygy_workflow_portable
   edit/split_directory.cpp
   pending/foreseen_losses.cpp
   check/java_checks.cpp check/repeatable_checks.cpp
-  check/tenant_checks.cpp check/working_catalog.cpp)
+  check/guard_checks.cpp check/tenant_checks.cpp check/working_catalog.cpp)
 target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
   syzygy_migration_rules syzygy_migration_tenants fmt::fmt)
 if(SYZYGY_PORTABLE)
@@ -20,7 +20,7 @@ if(SYZYGY_PORTABLE)
 endif()
 
 syzygy_library(syzygy_workflow
-  native_database.cpp
+  native_database.cpp check/branch_replay.cpp
   check/inspected_target.cpp check/live_schema.cpp check/replay_setup.cpp check/schema_file.cpp check/schema_stamp.cpp check/verification.cpp
   daemon/activity_outbox.cpp daemon/activity_reporter.cpp daemon/calls.cpp daemon/coded_messages.cpp daemon/convert.cpp daemon/summaries.cpp
   edit/capture.cpp edit/recapture.cpp edit/split_guards.cpp

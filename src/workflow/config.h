@@ -221,6 +221,8 @@ struct SplitRequest {
   std::vector<std::string> answers;            // [LINE=]STAGE
   std::vector<std::string> reverses;           // [TABLE.]COLUMN = EXPRESSION
   std::vector<std::string> fills;              // [[TABLE.]COLUMN=]MODE
+  bool names_database = false;                 // on the command line, so the branch's own steps are written again
+  bool splits_again = false;                   // even if the steps of `file` are up to date
 };
 
 struct CheckOptions {
@@ -229,6 +231,7 @@ struct CheckOptions {
   bool strict = false;
   std::string schema_flag = {};  // a flag on the command line that asks for the check of the schema file
   bool names_directory = false;  // on the command line
+  bool replays = false;          // --scratch is on the command line; a setting must not run the branch's code
 };
 
 struct WithdrawOptions {

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "migration/plan/plan.h"
-#include "migration/rewrite/split.h"
 #include "migration/schema/schema.h"
 #include "workflow/check/branch_check.h"
 #include "workflow/failure.h"
@@ -42,6 +41,7 @@ class DatabaseAccess {
   enum class Applied : std::uint8_t {
     kEverywhere,  // also refuses a history that another tool still keeps
     kAnywhere,
+    kBegunAnywhere,  // a step that has run in part counts too
   };
 
   virtual ~DatabaseAccess() = default;
@@ -59,10 +59,12 @@ class DatabaseAccess {
   [[nodiscard]] virtual Result<DatabasePlan> plan(const Context& context) const = 0;
   // As in edit/split_guards.h.
   [[nodiscard]] virtual Result<void> run_guards(const Context& context, const migration::Migration& original,
-                                                const migration::SplitResult& split, bool is_settled) const = 0;
+                                                const std::vector<std::string>& steps, bool is_settled) const = 0;
   // Replays the migrations in a temporary database, and compares the result with the schema file. Fails if a migration
   // cannot be replayed for a reason outside the branch.
   [[nodiscard]] virtual Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const = 0;
+  // Adds the problem that check/branch_replay.h finds. If it cannot replay the branch, it only warns.
+  [[nodiscard]] virtual Attempt<void> replay_steps(const Context& context, CheckReport& report) const = 0;
   // Writes or replaces the captured files of the branch's migrations, as in edit/capture.h.
   [[nodiscard]] virtual Attempt<void> capture_branch(const Context& context, const std::string& base) const = 0;
   // Warns of each privilege that the connected role lacks for the pending steps, unless it owns no table at all.

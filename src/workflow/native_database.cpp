@@ -4,6 +4,8 @@
 
 #include "base/escaping.h"
 #include "migration/rules/common/lossy_reverse.h"
+#include "migration/source/steps_file.h"
+#include "workflow/check/branch_replay.h"
 #include "workflow/check/inspected_target.h"
 #include "workflow/check/live_schema.h"
 #include "workflow/check/schema_file.h"
@@ -35,16 +37,33 @@ Result<DatabasePlan> NativeDatabase::plan(const Context& context) const {
 }
 
 Result<void> NativeDatabase::run_guards(const Context& context, const migration::Migration& original,
-                                        const migration::SplitResult& split, bool is_settled) const {
+                                        const std::vector<std::string>& steps, bool is_settled) const {
   return read_each_tenant(context,
-                          [&](const Context& tenant) { return run_split_guards(tenant, original, split, is_settled); });
+                          [&](const Context& tenant) { return run_split_guards(tenant, original, steps, is_settled); });
 }
 
 // A migration that fails in the temporary database is the branch's problem; a missing server is not.
 Attempt<void> NativeDatabase::compare_schema_file(const Context& context, CheckReport& report) const {
-  const auto problem = check_schema_file(context);
+  auto problem = check_schema_file(context);
+  if (!problem && metadata_of(problem.error(), "file").ends_with(migration::kStepsExtension)) {
+    // That error suggests a missing extension, which is not the cause if the migration runs as written.
+    if (auto of_steps = replay_branch(context, report); of_steps && *of_steps) problem = std::move(of_steps);
+  }
   if (!problem && !problem.error().metadata.contains("line")) return replay_failure(context, problem.error());
   if (!problem || *problem) report.problems.push_back(problem ? **problem : problem_of(problem.error()));
+  return {};
+}
+
+// Pipelines pass --scratch also for migrations that no empty server can run, such as those that need an extension.
+Attempt<void> NativeDatabase::replay_steps(const Context& context, CheckReport& report) const {
+  auto problem = replay_branch(context, report);
+  if (!problem && context.stop.signal() != 0) return replay_failure(context, problem.error());
+  if (!problem) {
+    context.reporter.warn("the branch could not be replayed, so its steps are untested: " +
+                          sanitize_line(problem.error().message));
+  } else if (*problem) {
+    report.problems.push_back(std::move(**problem));
+  }
   return {};
 }
 

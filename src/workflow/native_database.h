@@ -14,8 +14,9 @@ class NativeDatabase final : public DatabaseAccess {
                                                                     Applied where) const override;
   [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;
   [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
-                                        const migration::SplitResult& split, bool is_settled) const override;
+                                        const std::vector<std::string>& steps, bool is_settled) const override;
   [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
+  [[nodiscard]] Attempt<void> replay_steps(const Context& context, CheckReport& report) const override;
   void check_privileges(const Context& context) const override;
   [[nodiscard]] Attempt<void> capture_branch(const Context& context, const std::string& base) const override;
   [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,

@@ -27,7 +27,7 @@ Result<std::vector<migration::AppliedStep>> NoDatabase::history(const Context&, 
 
 Result<DatabasePlan> NoDatabase::plan(const Context&) const { return refuse_database(); }
 
-Result<void> NoDatabase::run_guards(const Context&, const migration::Migration&, const migration::SplitResult&,
+Result<void> NoDatabase::run_guards(const Context&, const migration::Migration&, const std::vector<std::string>&,
                                     bool) const {
   return refuse_database();
 }
@@ -37,6 +37,11 @@ Attempt<void> NoDatabase::compare_schema_file(const Context& context, CheckRepor
       {"schema_file",
        "whether " + sanitize_line(context.config.schema_file) +
            " is up to date, which needs a temporary database. To check it, run syzygy check in the container"});
+  return {};
+}
+
+Attempt<void> NoDatabase::replay_steps(const Context& context, CheckReport&) const {
+  context.reporter.warn("the branch's steps were not replayed: " + require("--scratch").error().message);
   return {};
 }
 

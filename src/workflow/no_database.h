@@ -1,4 +1,4 @@
-// no_database.h - the DatabaseAccess of the portable program. It skips the schema file, and refuses everything else.
+// no_database.h - the DatabaseAccess of the portable program. It skips the replays, and refuses everything else.
 #pragma once
 
 #include <string>
@@ -20,8 +20,9 @@ class NoDatabase : public DatabaseAccess {
                                                                     Applied where) const override;
   [[nodiscard]] Result<DatabasePlan> plan(const Context& context) const override;
   [[nodiscard]] Result<void> run_guards(const Context& context, const migration::Migration& original,
-                                        const migration::SplitResult& split, bool is_settled) const override;
+                                        const std::vector<std::string>& steps, bool is_settled) const override;
   [[nodiscard]] Attempt<void> compare_schema_file(const Context& context, CheckReport& report) const override;
+  [[nodiscard]] Attempt<void> replay_steps(const Context& context, CheckReport& report) const override;
   void check_privileges(const Context&) const override {}  // the flags that lead here are refused earlier
   [[nodiscard]] Attempt<void> capture_branch(const Context& context, const std::string& base) const override;
   [[nodiscard]] Attempt<void> check_rows(const Context& context, Duration time_limit,

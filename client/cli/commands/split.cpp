@@ -185,7 +185,7 @@ Exit prepare_branch(const Context& context, SplitArgs args) {
     if (split) SYZYGY_TRY(deliver(context, args, *split));
     auto report = SYZYGY_TRY(check_branch(context, options));
     if (!split && report.problems.empty()) return std::unexpected(split.error());
-    if (split) put_refusals(std::move(split->refusals), !answers_in(args).empty(), report);
+    if (split) put_refusals(std::move(split->refusals), !answers_in(args).empty(), split->split_again, report);
     const bool is_answered = SYZYGY_TRY(dialogue.answer_one(report.problems));
     if (!is_answered) return finish_check(context, options, std::move(report));
   }

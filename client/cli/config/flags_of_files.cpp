@@ -113,6 +113,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   add_database(*flags, s);
   add_directory(*flags, s);
   add_dialect(*flags, s);
+  // Runs before unset flags are filled from the environment and syzygy.toml.
+  sub->callback([&args, &s] { args.names_database = !s.database.empty(); });
   flags->text("--since", args.since,
               "Only split the migrations added since this git revision; neither capture nor check them");
   flags->text("--base", args.base, "The git revision that the branch will be merged into [the default branch]");
@@ -148,7 +150,8 @@ void declare_split(CLI::App& app, Commands& commands, Settings& s) {
   syzygy split migrations/0011_total.sql --reverse "price = total / 100.0"
 
 With steps_files = true, it writes steps beside the migration. Otherwise it replaces the migration, which must not have been
-applied anywhere. The schema is read from earlier migrations, or from --database.
+applied anywhere. The schema is read from earlier migrations, or from --database. With that flag on the command line, the
+branch's migrations that this database has not begun are split again.
 Exit codes: 0 written, or nothing to split; 1 with --check: there is something to split; 2 usage; 65 it cannot be split,
 or the branch cannot ship.)");
 }
@@ -166,11 +169,14 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   flags->duration("--rows-timeout", args.rows_timeout, "How long each query of --rows may take. 0: no limit [30s]");
   add_database(*flags, s);
   sub->get_option("--database")
-      ->description("Lint with this database's tables and sizes. Without --rows, only on the command line");
+      ->description(
+          "Lint with this database's tables and sizes, and run the guards of the steps, read-only. Without --rows, "
+          "only on the command line");
   // Runs before unset flags are filled from the environment and syzygy.toml.
   sub->callback([&args, &s] {
     args.database = s.database;
     args.names_directory = !args.directory.empty() || !s.dir.empty();
+    args.replays = !s.scratch.empty();
     if (!s.setup_file.empty()) args.schema_flag = "--setup-file";
     if (!s.scratch.empty()) args.schema_flag = "--scratch";
     if (!s.schema_file.empty()) args.schema_flag = "--schema-file";
@@ -188,7 +194,9 @@ void declare_check(CLI::App& app, Commands& commands, Settings& s) {
   syzygy check --output markdown                # a comment for the pull request
   syzygy check --rows                           # also asks DATABASE_URL about existing rows
   syzygy check migrations/ --base origin/next
+  syzygy check --scratch postgresql://postgres@localhost/postgres
 
+With --scratch on the command line, it runs the branch's migrations and steps on that server, as a superuser.
 Exit codes: 0 the branch can ship; 1 with --strict: it has a lock hazard or a lint error; 2 usage or git error; 65 the branch cannot ship in one release;
 66 with --rows: database error.)");
 }

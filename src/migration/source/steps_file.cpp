@@ -270,8 +270,9 @@ std::string name_for_reader(const std::filesystem::path& path) {
 
 }  // namespace
 
-std::string StepsFile::split_command() const {
-  return "syzygy split " + for_shell(sanitize_line(original.up.path)) + sanitize_line(answers);
+std::string StepsFile::split_command(std::string_view database) const {
+  if (database.empty() && binding && binding->used_database) database = " --database URL";
+  return "syzygy split " + for_shell(sanitize_line(original.up.path)) + sanitize_line(answers) + std::string(database);
 }
 
 std::string steps_file_name(std::string_view migration_file, bool hidden) {

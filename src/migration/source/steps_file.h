@@ -64,8 +64,9 @@ struct StepsFile {
   // The steps are safe only if this many migrations before them ship in the same release.
   std::size_t released_with = 0;
 
-  // The command that writes the file again.
-  [[nodiscard]] std::string split_command() const;
+  // The command that writes the file again. If it was written for a database, the command has a placeholder for that,
+  // unless `database` has the flags, each after a blank.
+  [[nodiscard]] std::string split_command(std::string_view database = {}) const;
 };
 
 // "0042_rename.up.sql" -> "0042_rename.steps". A `hidden` one begins with a dot, for a tool that runs every other file.

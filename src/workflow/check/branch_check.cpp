@@ -26,6 +26,7 @@
 #include "migration/source/text.h"
 #include "migration/sql/uses/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
+#include "workflow/check/guard_checks.h"
 #include "workflow/check/java_checks.h"
 #include "workflow/check/merged_checks.h"
 #include "workflow/check/rails_checks.h"
@@ -241,8 +242,8 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
     const migration::Migration* migration = migration::find_migration(migrations, step.step.id);
     if (migration == nullptr) return CheckedFile{step.file, ""};
     const migration::Script& up = original_of(*migration).up;
-    return CheckedFile{up.path, migration_summary(request.dialect, *migration), amendment_note(up),
-                       migration->step > 0};
+    return CheckedFile{up.path, migration_summary(request.dialect, *migration), amendment_note(up), migration->step > 0,
+                       step.step.id.value};
   };
   auto before = migration::make_plan(migrations, applied, request);
   if (!before) {
@@ -366,10 +367,12 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   }
   std::ranges::move(check_rails_columns(config, report.base, *migrations, pending),
                     std::back_inserter(report.problems));
+  if (!args.database.empty() && report.problems.empty()) report.problems = check_guards(context, *migrations, pending);
   return report;
 }
 
-void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckReport& report) {
+void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, const std::set<std::string>& split_again,
+                  CheckReport& report) {
   // Such a conflict is the cause of what `split` refuses, and has the fix that works.
   if (std::ranges::count(report.problems, kRepeatableConflict, &CheckProblem::reason) > 0) return;
   using Kind = migration::Fix::Kind;
@@ -380,7 +383,7 @@ void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckRep
   std::vector<CheckProblem> problems;
   for (CheckProblem& refusal : refusals) {
     migration::Diagnostic& own = refusal.diagnostic;
-    bool counts = has_answers || !report.is_judged;
+    bool counts = has_answers || !report.is_judged || split_again.contains(own.file);
     for (const CheckProblem& problem : report.problems) {
       const migration::Diagnostic& objection = problem.diagnostic;
       counts = counts || objection.file == own.file;
@@ -402,10 +405,12 @@ void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckRep
 }
 
 Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report) {
-  if (context.config.schema_file.empty()) return {};
-  if (!args.schema_flag.empty()) SYZYGY_TRY(or_exit(kExitUsage, context.database.require(args.schema_flag)));
-  if (!report.problems.empty()) return {};
-  return context.database.compare_schema_file(context, report);
+  if (!context.config.schema_file.empty()) {
+    if (!args.schema_flag.empty()) SYZYGY_TRY(or_exit(kExitUsage, context.database.require(args.schema_flag)));
+    if (report.problems.empty()) SYZYGY_TRY(context.database.compare_schema_file(context, report));
+  }
+  if (!args.replays || !report.problems.empty()) return {};
+  return context.database.replay_steps(context, report);
 }
 
 }  // namespace syzygy::workflow

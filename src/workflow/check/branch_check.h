@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct CheckedFile {
   std::string summary;    // may be empty
   std::string note = {};  // follows its name: " (withdrawn)"
   bool is_step = false;   // of the migration in `path`
+  std::string id = {};    // of the planned step
 };
 
 // A part of the check that this program cannot run.
@@ -60,9 +62,12 @@ Result<std::string> find_directory(const Config& config);
 
 Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& args);
 // Replaces the problems of each migration that `split` has refused with its questions. A refusal of a migration that
-// can ship as it is counts only if the author has given answers, which would otherwise be ignored.
-void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, CheckReport& report);
-// Checks the schema file, if the project has one, unless the report has a problem already.
+// can ship as it is counts only if the author has given answers, which would otherwise be ignored, or if it is among
+// those that were split again for a database.
+void put_refusals(std::vector<CheckProblem> refusals, bool has_answers, const std::set<std::string>& split_again,
+                  CheckReport& report);
+// Checks the schema file, if the project has one, and replays the branch's steps for --scratch. It does neither if the
+// report has a problem already.
 Attempt<void> check_schema(const Context& context, const CheckOptions& args, CheckReport& report);
 
 }  // namespace syzygy::workflow

@@ -73,7 +73,8 @@ migration::Diagnostic stale_diagnostic(const migration::StepsFile& file, const s
   if (file.released_with > 0 && !is_merged) {
     stale.problem =
         file.path + " was written to ship with the migrations before it, which have since been merged or changed";
-    stale.fixes.front().code = "syzygy split --base " + for_shell(base);
+    const bool used_database = file.binding && file.binding->used_database;
+    stale.fixes.front().code = "syzygy split --base " + for_shell(base) + (used_database ? " --database URL" : "");
   }
   if (is_merged) {
     stale.notes.push_back(

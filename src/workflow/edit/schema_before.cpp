@@ -7,6 +7,7 @@
 
 #include "migration/schema/replay.h"
 #include "migration/source/order.h"
+#include "migration/source/steps.h"
 #include "migration/sql/analysis/sqlite_replay.h"
 #include "workflow/check/working_catalog.h"
 #include "workflow/database_access.h"
@@ -65,6 +66,19 @@ void add_repeatables(const std::vector<migration::Migration>& migrations,
 
 }  // namespace
 
+Result<std::set<std::string>> files_in_history(const Context& context, std::vector<migration::Migration> migrations,
+                                               DatabaseAccess::Applied where) {
+  const auto history = SYZYGY_TRY(context.database.history(context, where));
+  migration::match_history(migrations, history);
+  migrations = migration::as_written(std::move(migrations));
+  const migration::DirectoryOrder order(migrations);
+  std::set<std::string> paths;
+  for (const migration::AppliedStep& step : history) {
+    if (const migration::Migration* found = order.find(step.id)) paths.insert(found->up.path);
+  }
+  return paths;
+}
+
 Result<SchemaBefore> schema_before(const Context& context, const std::vector<migration::Migration>& migrations,
                                    const migration::Migration& migration,
                                    migration::Checkpoints<migration::Schema>& checkpoints,
@@ -74,14 +88,7 @@ Result<SchemaBefore> schema_before(const Context& context, const std::vector<mig
   SchemaBefore before;
   std::set<std::string> applied;  // the files
   if (!config.database.empty()) {
-    const auto history = SYZYGY_TRY(context.database.history(context, DatabaseAccess::Applied::kAnywhere));
-    std::vector<migration::Migration> matched = migrations;
-    migration::match_history(matched, history);
-    matched = migration::as_written(std::move(matched));
-    const migration::DirectoryOrder order(matched);
-    for (const migration::AppliedStep& step : history) {
-      if (const migration::Migration* found = order.find(step.id)) applied.insert(found->up.path);
-    }
+    applied = SYZYGY_TRY(files_in_history(context, migrations, DatabaseAccess::Applied::kAnywhere));
     if (dialect == migration::Dialect::kPostgres) {
       std::vector<bool> pending;
       for (const migration::Migration& one : std::span(migrations.data(), &migration + 1))

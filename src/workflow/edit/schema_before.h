@@ -2,12 +2,15 @@
 #pragma once
 
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "migration/schema/schema.h"
 #include "migration/source/checkpoints.h"
 #include "migration/source/source.h"
 #include "workflow/context.h"
+#include "workflow/database_access.h"
 
 namespace syzygy::workflow {
 
@@ -23,6 +26,11 @@ struct EarlierRepeatables {
   std::vector<migration::Migration> texts;
   std::size_t position = 0;  // of the branch's first migration
 };
+
+// The paths of those `migrations`, as written, of which the database's history has a step. Errors: those of the
+// database.
+Result<std::set<std::string>> files_in_history(const Context& context, std::vector<migration::Migration> migrations,
+                                               DatabaseAccess::Applied where);
 
 // Without `repeatables`, the directory's own show which objects may exist, but not what those depend on.
 // REQUIRES: `migration` is an element of `migrations`. Errors: those of the database; SPLIT_REFUSED if that has applied

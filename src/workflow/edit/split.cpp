@@ -25,6 +25,7 @@
 #include "workflow/edit/split_drafts.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
+#include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -83,6 +84,19 @@ std::string command_before(const migration::Diagnostic& refusal, const std::stri
   return command;
 }
 
+// The given answers, without a --stage both that the stage which the refusal offers would leave unused.
+SplitAnswers needed_beside(const migration::Diagnostic& refusal, const SplitAnswers& given,
+                           const SplitAnswers& recorded, const SplitDrafts& drafts) {
+  SplitAnswers others = given;
+  const auto fix = std::ranges::find(refusal.fixes, migration::Fix::Kind::kSplit, &migration::Fix::kind);
+  if (std::erase(others, SplitAnswer{"--stage", "both"}) == 0 || fix == refusal.fixes.end()) return given;
+  const auto answered = [&](const SplitAnswers& answers) {
+    return drafts.with(overridden(overridden(recorded, answers), answers_in(fix->code)));
+  };
+  const Draft with_both = answered(given);
+  return !with_both.is_refused() && has_same_parts(with_both, answered(others)) ? others : given;
+}
+
 void explain_line_number(migration::Diagnostic& refusal) {
   const std::string line = std::to_string(refusal.place.value_or(migration::Place{}).line);
   const auto names_line = [&](const migration::Fix& fix) { return fix.code.contains("--stage " + line + "="); };
@@ -134,6 +148,7 @@ class Splits {
     }
     if (files.empty()) inform("no migration that needs splitting was added since " + sanitize_line(args_.since));
     is_sole_ = files.size() == 1;
+    if (args_.names_database) SYZYGY_TRY(from_plan(choose_for_database()));
     for (const fs::path& file : files) directory_.expect(file.string());
     for (const fs::path& file : files) SYZYGY_TRY(add(file));
     // A stage that no migration asks for corrects the one that has been given before.
@@ -146,6 +161,23 @@ class Splits {
   }
 
  private:
+  // Steps that are merged may have run in another database, so those are written again only for a named file.
+  Result<void> choose_for_database() {
+    SYZYGY_TRY(directory_.read());
+    const std::vector<migration::Migration>& migrations = directory_.written();
+    const auto begun = SYZYGY_TRY(files_in_history(context_, migrations, DatabaseAccess::Applied::kBegunAnywhere));
+    for (const migration::Migration& one : migrations) {
+      if (!one.steps_file || !branch_->added.contains(name_in(listing_, one.up))) continue;
+      if (begun.contains(one.up.path)) {
+        context_.reporter.info("note: " + one.up.path +
+                               " is not split for this database, which has already begun or applied it");
+      } else {
+        result_.split_again.insert(one.up.path);
+      }
+    }
+    return {};
+  }
+
   SplitFiles finish() {
     for (const SplitAnswer& answer : given_) {
       if (used_.contains(answer.text()) || !result_.refusals.empty()) continue;
@@ -194,7 +226,9 @@ class Splits {
     if (draft.is_refused()) {
       if (!proposed_reverses.empty()) report_notes(draft);  // one of them may be the answer
       for (migration::Diagnostic& refusal : draft.verdict.refusals) {
-        refusal.split_command = command_before(refusal, migration->up.path, given);
+        refusal.split_command =
+            command_before(refusal, migration->up.path, needed_beside(refusal, given, recorded, drafts)) +
+            database_flags();
         explain_line_number(refusal);
         replace_database_fix(refusal, config_);
         name_source(refusal, migrations);
@@ -206,8 +240,8 @@ class Splits {
       if (may_stay && given.empty()) return keep_steps(*migration);
       draft = drafts.with(overridden(recorded, given));
     }
-    if (schema.database)
-      SYZYGY_TRY(from_plan(context_.database.run_guards(context_, *migration, draft.split, schema.is_settled)));
+    if (schema.database) SYZYGY_TRY(from_plan(run_guards(*migration, draft, given, schema.is_settled)));
+    if (!draft.files.empty()) warn_of_forgotten_database(*migration);
     report(draft, file, migration->up.path);
     if (!writes_steps && !draft.files.empty() && !migration::tool_can_run(*format, draft.split))
       warn_about_tool(*format);
@@ -215,6 +249,26 @@ class Splits {
     directory_.add_split(*migration, draft.files);
     for (migration::LaidFile& one : draft.files) keep_file(std::move(one));
     return {};
+  }
+
+  [[nodiscard]] std::string database_flags() const {
+    return args_.names_database ? command_flags(config_).database : "";
+  }
+
+  Result<void> run_guards(const migration::Migration& migration, const Draft& draft, const SplitAnswers& given,
+                          bool is_settled) const {
+    std::vector<std::string> steps;
+    steps.reserve(draft.split.parts.size());
+    for (const migration::SplitPart& part : draft.split.parts) steps.push_back(part.up);
+    auto passed = context_.database.run_guards(context_, migration, steps, is_settled);
+    if (passed) return passed;
+    const std::string flag(flag_named_by_guard(metadata_of(passed.error(), "obstacle")));
+    if (!flag.empty()) {
+      passed.error().message +=
+          "\nTo accept what the message describes, run: " + command_before({}, migration.up.path, given) +
+          database_flags() + " " + flag;
+    }
+    return passed;
   }
 
   // The given answers that can be meant for this migration. A stage would otherwise move a whole file.
@@ -293,8 +347,9 @@ class Splits {
 
   // A file that is named together with a database is checked against that. Released clients need the exact source.
   [[nodiscard]] bool is_up_to_date(const migration::Migration& migration) const {
-    return has_current_steps(migration) && migration.up.content.starts_with(migration.steps_file->source) &&
-           (is_branch_ || config_.database.empty());
+    return !args_.splits_again && has_current_steps(migration) &&
+           migration.up.content.starts_with(migration.steps_file->source) &&
+           (is_branch_ ? !result_.split_again.contains(migration.up.path) : config_.database.empty());
   }
 
   Attempt<void> keep_steps(const migration::Migration& migration) const {
@@ -307,13 +362,16 @@ class Splits {
   }
 
   void report_stale(const migration::Migration& migration) const {
-    const migration::StepsFile& file = *migration.steps_file;
-    context_.reporter.info(migration.up.path + ": " + file.path + " was written for other tables");
-    if (file.binding && file.binding->used_database && config_.database.empty()) {
-      context_.reporter.warn(file.path +
-                             " was written with --database. If that database has objects that no migration creates, "
-                             "pass it again");
-    }
+    context_.reporter.info(migration.up.path + ": " + migration.steps_file->path + " was written for other tables");
+  }
+
+  void warn_of_forgotten_database(const migration::Migration& migration) const {
+    const migration::StepsFile* file = migration.steps_file.get();
+    if (file == nullptr || !file->binding || !file->binding->used_database || !config_.database.empty()) return;
+    context_.reporter.warn(file->path +
+                           " was written with --database. If that database has objects that no migration creates, "
+                           "pass it again: syzygy split " +
+                           for_shell(migration.up.path) + " --database URL");
   }
 
   void warn_about_tool(const migration::Format& format) const {

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct SplitFiles {
   std::vector<migration::LaidFile> files = {};
   std::vector<std::string> obsolete = {};  // the steps files of migrations that no longer need any
   std::vector<CheckProblem> refusals = {};
+  std::set<std::string> split_again = {};  // the branch's migrations whose steps --database has put to the test
 };
 
 // Answers that were given for one migration, by its path.

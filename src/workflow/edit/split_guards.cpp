@@ -20,11 +20,11 @@ struct GuardedBlock {
   bool is_settled = false;
 };
 
-std::vector<GuardedBlock> guarded_blocks(const migration::SplitResult& split, bool is_settled) {
+std::vector<GuardedBlock> guarded_blocks(const std::vector<std::string>& steps, bool is_settled) {
   constexpr auto kDialect = migration::Dialect::kPostgres;
   std::vector<GuardedBlock> blocks;
-  for (const migration::SplitPart& part : split.parts) {
-    const auto statements = migration::split_statements(kDialect, part.up, "");
+  for (const std::string& step : steps) {
+    const auto statements = migration::split_statements(kDialect, step, "");
     if (!statements) continue;
     for (const migration::Statement& statement : *statements) {
       const migration::Analysis analysis = migration::analyze_statement(kDialect, statement.text);
@@ -58,8 +58,8 @@ db::Sql<std::string> obstacle_of(db::Driver& database, const GuardedBlock& block
 }  // namespace
 
 Result<void> run_split_guards(const Context& context, const migration::Migration& original,
-                              const migration::SplitResult& split, bool is_settled) {
-  const std::vector<GuardedBlock> blocks = guarded_blocks(split, is_settled);
+                              const std::vector<std::string>& steps, bool is_settled) {
+  const std::vector<GuardedBlock> blocks = guarded_blocks(steps, is_settled);
   if (blocks.empty()) return {};
   db::TargetOptions options = target_options(context);
   options.schemas.first = original.schema;
@@ -72,9 +72,10 @@ Result<void> run_split_guards(const Context& context, const migration::Migration
     const std::string found =
         sanitize_line(original.up.path + ": the split would stop in " + database->describe() + ": " + *obstacle);
     if (block.is_settled) {
-      return failure(ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
-                     found + ". Remove the cause, or apply the statement unsplit during a maintenance window",
-                     {{"file", original.up.path}});
+      return failure(
+          ErrorCode::kFailedPrecondition, "SPLIT_REFUSED",
+          found + ". Remove the cause, or apply the statement unsplit during a maintenance window",
+          {{"file", original.up.path}, {"obstacle", sanitize_line(*obstacle)}, {"database", database->describe()}});
     }
     context.reporter.warn(found + ". Make sure that a statement which runs earlier removes the cause");
   }

@@ -67,9 +67,15 @@ class Amender {
     const auto read = SYZYGY_TRY(read_edited(config_, listing_, merged_.files.removed));
     const Migration* now = with_same_file(read, *before);
     if (now != nullptr && now->up.cannot_run) return std::unexpected(*now->up.cannot_run);
-    if (now != nullptr && migration::find_amendment(now->up, before->up.content)) return before;
-    return cannot_amend(*before, "its tool would read the reason as a directive; reword --reason");
+    if (now == nullptr || !migration::find_amendment(now->up, before->up.content))
+      return cannot_amend(*before, "its tool would read the reason as a directive; reword --reason");
+    // The branch may have split it again, with other answers or for a database.
+    if (const auto& steps = now->steps_file ? now->steps_file : before->steps_file; steps && corrected)
+      split_commands_.push_back(steps->split_command());
+    return before;
   }
+
+  [[nodiscard]] const std::vector<std::string>& split_commands() const { return split_commands_; }
 
   std::vector<migration::StagedFile> files() && {
     if (merged_.format == &migration::kAtlas) written_["atlas.sum"] = migration::atlas_sum(listing_);
@@ -172,6 +178,7 @@ class Amender {
   migration::Listing listing_;
   std::string reason_;
   std::map<std::string, std::string> written_;
+  std::vector<std::string> split_commands_;  // of the corrected migrations that have steps
 };
 
 // Whether Drizzle still has the migration's snapshot or a later one, which includes its changes. Reverting the latest
@@ -217,18 +224,15 @@ Attempt<Withdrawal> withdraw_migrations(const Context& context, const WithdrawOp
     const Migration* amended = SYZYGY_TRY(or_exit(kExitPlan, amender.amend(id, args.corrected)));
     done.ids.push_back(amended->id.value);
     in_snapshot = in_snapshot || has_snapshot_since(config.dir, *amended);
-    if (amended->steps_file) outdated.push_back(amended->steps_file.get());
+    if (amended->steps_file && !args.corrected) outdated.push_back(amended->steps_file.get());
   }
+  done.split_commands = amender.split_commands();
   const std::vector<migration::StagedFile> files = std::move(amender).files();
   if (!files.empty()) SYZYGY_TRY(or_exit(kExitUsage, migration::write_staged(config.dir, files)));
   for (const auto& file : files) done.written.push_back((std::filesystem::path(config.dir) / file.name).string());
   for (const migration::StepsFile* file : outdated) {
     std::error_code error;  // `check` reports a file that remains
-    if (args.corrected) {
-      done.split_commands.push_back(file->split_command());
-    } else if (std::filesystem::remove(file->path, error)) {
-      done.removed_steps.push_back(file->path);
-    }
+    if (std::filesystem::remove(file->path, error)) done.removed_steps.push_back(file->path);
   }
   warn_of_tool(context, merged->format == &migration::kDrizzle && in_snapshot);
   return done;

@@ -93,7 +93,11 @@ Result<std::vector<migration::AppliedStep>> combined_history(const Context& cont
             needs_all ? applier::refuses_unadopted(snapshot, {}, command_flags(tenant.config)) : std::nullopt)
       return std::unexpected(std::move(*refusal));
     ++visited;
-    for (const migration::AppliedStep& step : history::applied_steps(snapshot)) {
+    std::vector<migration::AppliedStep> own = history::applied_steps(snapshot);
+    if (where == DatabaseAccess::Applied::kBegunAnywhere) {
+      for (const history::BegunStep& mark : snapshot.begun) own.push_back({mark.id, "", std::nullopt});
+    }
+    for (const migration::AppliedStep& step : own) {
       std::vector<std::string>& tenants = having[step.id.value];
       if (tenants.empty()) steps.push_back(step);
       tenants.push_back(visited_name(tenant.config));
@@ -103,7 +107,8 @@ Result<std::vector<migration::AppliedStep>> combined_history(const Context& cont
   SYZYGY_TRY(read_each_tenant(context, add_history));
   if (needs_all)
     std::erase_if(steps, [&](const migration::AppliedStep& step) { return having[step.id.value].size() < visited; });
-  if (!needs_all && context.config.tenant.empty()) warn_of_tenants_ahead(context, steps, having);
+  if (where == DatabaseAccess::Applied::kAnywhere && context.config.tenant.empty())
+    warn_of_tenants_ahead(context, steps, having);
   return steps;
 }
 

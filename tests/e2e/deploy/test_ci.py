@@ -97,7 +97,7 @@ class CiTest(unittest.TestCase):
                 self.assertLessEqual(
                     {word for word in words if word.startswith("--")}, flags_in(help_of(os.environ["SYZYGY"], words[0])), script
                 )
-        self.assertEqual(sorted(used), ["check"] * 5 + ["drift"] * 2 + ["lint"] + ["migrate"] * 12 + ["verify"] * 2)
+        self.assertEqual(sorted(used), ["check"] * 7 + ["drift"] * 2 + ["lint"] + ["migrate"] * 12 + ["verify"] * 2)
 
     def test_a_scheduled_run_only_migrates_after_the_deployment(self) -> None:
         workflow = load(GITHUB_DEPLOY)
@@ -153,11 +153,17 @@ class CiTest(unittest.TestCase):
 
     def test_a_check_logs_in_first_if_it_has_the_secrets(self) -> None:
         for path in (GITHUB, GITHUB_SCHEMA, GITHUB_REHEARSE):
-            (job,) = load(path)["jobs"].values()
+            job = next(iter(load(path)["jobs"].values()))
             first = next(step["run"] for step in job["steps"] if "run" in step)
             for password, expected in {"secret": "docker login --username ci --password-stdin registry.example.com\n", "": ""}.items():
                 done = run_steps([first], REGISTRY_USER="ci", REGISTRY_PASSWORD=password)
                 self.assertEqual((done.returncode, done.stdout), (0, expected), path)
+
+    def test_the_job_that_replays_a_branch_has_no_secrets(self) -> None:
+        workflow = load(GITHUB)
+        replaying = [job for job in workflow["jobs"].values() if "--scratch" in json.dumps(job)]
+        self.assertEqual([job["permissions"] for job in replaying], [{"contents": "read"}])
+        self.assertNotRegex(json.dumps([replaying, workflow["env"]]), r"secrets\.|github\.token")
 
     def test_only_a_failure_before_the_post_deploy_stage_stops_a_release(self) -> None:
         github = deployment_scripts("push")

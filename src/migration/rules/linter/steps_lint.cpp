@@ -67,7 +67,9 @@ LintReport lint_with_steps(const std::vector<Migration>& migrations, const std::
       if (finding.rule->about_meaning) continue;
       const Migration& step = migrations[finding.migration];
       if (!finding.ignored_because) origins->second.trace(step, finding);
-      finding.safe += "\n" + edit_advice(*step.steps_file);
+      // A finding that has an origin is shown in the author's file, which is not generated.
+      const StepsFile& file = *step.steps_file;
+      finding.safe += "\n" + (finding.origin ? "After a change, run: " + file.split_command() : edit_advice(file));
     }
     findings.emplace(positions[id], std::move(finding));
   }
