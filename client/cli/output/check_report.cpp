@@ -97,7 +97,7 @@ std::vector<std::string> late_data_changes(const CheckReport& report) {
 
 std::vector<std::string> caveats(const CheckReport& report) {
   std::vector<std::string> all = late_data_changes(report);
-  all.insert(all.end(), {blocked_deletes(report), new_enum_values(report)});
+  all.insert(all.end(), {blocked_deletes(report), new_enum_values(report), report.wait_during_hold});
   all.insert(all.end(), report.tool_step_order.begin(), report.tool_step_order.end());
   std::erase(all, "");
   return all;
@@ -265,6 +265,7 @@ std::string check_as_json(const CheckReport& report) {
                       {"findings", linted.at("findings")},
                       {"strict_failures", strict_failures(report)}};
   if (report.rows) result["rows"] = row_checks_json(*report.rows);
+  if (!report.wait_during_hold.empty()) result["wait_during_hold"] = report.wait_during_hold;
   if (!report.tool_step_order.empty())
     result["tool_step_order"] = json::array(report.tool_step_order.begin(), report.tool_step_order.end());
   json::array stopped;

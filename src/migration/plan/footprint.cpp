@@ -4,6 +4,7 @@
 #include <string_view>
 #include <unordered_set>
 
+#include "migration/sql/builtins.h"
 #include "migration/sql/generated/column_guard_text.h"
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/graph/code.h"
@@ -27,8 +28,14 @@ enum Aspect : char {
   kRights = 'g',
   kReaders = 'v',  // no view depends on it any more
   kOther = 'o',    // a type or routine
+  // Only file_footprint_of() uses the following. There, kKeys without a detail and kRows mean "any of them".
+  kSomeKey = 'K',     // a key is added; changes commute
+  kValues = 'V',      // what an UPDATE stores in one column
+  kSomeValues = 'W',  // ... in some column; changes commute
+  kNullable = 'N',    // a NOT NULL is removed
 };
-constexpr std::string_view kAnyIndex = "x";  // a DROP does not name the dependent indexes and views
+constexpr std::string_view kPrimaryKey = "\nprimary";  // the detail of kKeys for REFERENCES without columns
+constexpr std::string_view kAnyIndex = "x";            // a DROP does not name the dependent indexes and views
 constexpr std::string_view kAnyView = "y";
 constexpr std::string_view kFirstRights = "z";  // default privileges
 constexpr std::string_view kFreeNames = "w";    // routine and type names that an extension may claim
@@ -36,6 +43,20 @@ constexpr std::size_t kColumnMarksMax = 4'096;  // per statement; beyond it, who
 
 bool is_routine_or_type(ObjectKind kind) {
   return kind == ObjectKind::kType || kind == ObjectKind::kDomain || kind == ObjectKind::kFunction;
+}
+
+bool commutes(const Footprint::Mark& change) {
+  const char aspect = change.what.front();
+  return aspect == kShape || aspect == kSomeKey || aspect == kSomeValues || aspect == kNullable ||
+         change.what == kFreeNames;
+}
+
+// The detail of kKeys. A foreign key may list the columns in any order.
+std::string key_detail(std::vector<std::string> columns) {
+  std::ranges::sort(columns);
+  std::string detail;
+  for (const std::string& column : columns) (detail += column) += '\n';
+  return detail;
 }
 
 bool is_view(ObjectKind kind) { return kind == ObjectKind::kView || kind == ObjectKind::kMaterializedView; }
@@ -72,7 +93,8 @@ bool is_on_split_helper(const Action& action) {
 
 class Tracks {
  public:
-  // `exact` uses what the schema knows of a key's index, which released plan hashes did not.
+  // `exact` tells keys and updated columns apart, and uses what the schema knows of a key's index. Released plan hashes
+  // did neither.
   explicit Tracks(const Schema& before, bool exact = false) : before_(before), exact_(exact) {}
 
   Footprint footprint;
@@ -84,9 +106,10 @@ class Tracks {
     named_.reset();
     if (reads && !text.empty() && !analysis.actions.front().is<op::Insert>()) named_ = columns_named_by(text);
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
+    reads_only_named_ = exact_ && named_ && hides_no_reads(analysis);
     for (const Action& action : analysis.actions) follow(action);
     for (const Action& action : analysis.actions) {
-      if (action.is<op::ReadInBody>()) need(kRows, action.object);  // now, not when a routine is called
+      if (action.is<op::ReadInBody>()) need_rows(action.object);  // now, not when a routine is called
     }
     for (const ObjectName& name : analysis.names) {
       if (is_routine_or_type(name.kind)) {
@@ -99,7 +122,9 @@ class Tracks {
 
   // A statement that split wrote. `block` is its text if it is a DO block, and otherwise empty.
   void follow_split(const Analysis& analysis, std::string_view block) {
-    named_.reset();
+    named_ = columns_in_block(block);
+    if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
+    reads_only_named_ = named_.has_value();
     for (const Action& action : analysis.actions) follow_split(action);
     for (const ObjectName& name : analysis.names) {
       const auto acts_on_it = [&](const Action& action) {
@@ -124,7 +149,9 @@ class Tracks {
   }
 
   void need_all(const ObjectName& name) {
-    for (const Aspect aspect : {kItself, kRows, kTriggers, kLaxer}) need(aspect, name);
+    for (const Aspect aspect : {kItself, kTriggers, kLaxer}) need(aspect, name);
+    if (exact_) need(kNullable, name);
+    need_rows(name);
     need_named(name);
   }
   void need(Aspect aspect, const ObjectName& of, std::string_view detail = {}) {
@@ -156,6 +183,58 @@ class Tracks {
   }
   static void mark_any(std::vector<Footprint::Mark>& marks, std::string_view what) {
     marks.push_back({std::string(what), "", {}});
+  }
+
+  // Any of its words may be a column. Nullopt if it may read all of them.
+  static std::optional<std::vector<std::string>> columns_in_block(std::string_view block) {
+    if (block.empty()) return std::nullopt;
+    const SqlReferences references = references_of(Dialect::kPostgres, graph::strings_in(Dialect::kPostgres, block));
+    if (references.whole_rows) return std::nullopt;
+    return std::vector<std::string>(references.words.begin(), references.words.end());
+  }
+
+  // Nullptr unless the migrations show that each of its columns holds only what statements store there.
+  [[nodiscard]] const KnownTable* plain_table(const ObjectName& name) const {
+    const KnownTable* table = before_.table(name);
+    if (table == nullptr || table->partitioned || !table->parent.name.empty() || !table->children.empty())
+      return nullptr;
+    const auto is_generated = [](const auto& column) { return column.second.generated; };
+    return table->row_security || std::ranges::any_of(table->columns, is_generated) ? nullptr : table;
+  }
+
+  // A view or a routine may read columns that the statement does not name.
+  [[nodiscard]] bool hides_no_reads(const Analysis& analysis) const {
+    return std::ranges::all_of(analysis.names, [&](const ObjectName& name) {
+      if (name.kind == ObjectKind::kFunction) return volatility_of(name.name).has_value() && !before_.exists(name);
+      return is_routine_or_type(name.kind) || is_of_catalogue(name) || plain_table(name) != nullptr;
+    });
+  }
+
+  // Which rows exist, and the values that the current statement reads.
+  void need_rows(const ObjectName& table) {
+    need(kRows, table);
+    if (!exact_) return;
+    if (!reads_only_named_) return need(kSomeValues, table);
+    for (const std::string& column : *named_) need(kValues, table, column);
+  }
+
+  // Whether no trigger, constraint or foreign key ties the updated columns to others.
+  [[nodiscard]] bool changes_only_assigned(const ObjectName& table, const op::Update& update) const {
+    const auto is_constrained = [&](const std::string& column) { return before_.is_constrained(table, column); };
+    const auto is_own = [](const KnownTrigger* trigger) { return is_split_helper(trigger->name); };
+    return reads_only_named_ && plain_table(table) != nullptr &&
+           std::ranges::none_of(update.assigned, is_constrained) &&
+           std::ranges::all_of(before_.triggers().of(table), is_own);
+  }
+
+  void write_rows(const Action& action) {
+    const ObjectName& table = action.object;
+    need_all(table);
+    if (action.is<op::Insert>()) need_for_rows(table);
+    const auto* const update = action.as<op::Update>();
+    if (update == nullptr || !changes_only_assigned(table, *update)) return change(kRows, table);
+    change(kSomeValues, table);
+    for (const std::string& column : update->assigned) change(kValues, table, column);
   }
 
   void need_columns(const ObjectName& table, const std::vector<std::string>& columns) {
@@ -190,6 +269,7 @@ class Tracks {
   // New rows depend on the table's types and keys, and on the rows that they reference.
   void need_for_rows(const ObjectName& table) {
     need(kKeys, table);
+    if (exact_) need(kSomeKey, table);
     need(kTwice, table);
     const KnownTable* known = before_.table(table);
     if (known == nullptr || !seen_.insert('r' + key_of(table)).second) return;
@@ -232,9 +312,23 @@ class Tracks {
     }
   }
 
-  void refer(const ObjectName& table) {
+  // `foreign_key` is a constraint, or a new column with its constraints.
+  void refer(const Action& foreign_key) {
+    const ObjectName& table = foreign_key.other;
     need(kItself, table);
     need(kKeys, table);
+    if (!exact_) return;
+    const auto* const key = foreign_key.as<op::AddConstraint>();
+    if (key == nullptr) return need(kSomeKey, table);
+    need(kKeys, table, key->referenced.empty() ? std::string(kPrimaryKey) : key_detail(key->referenced));
+  }
+
+  // `columns` is empty if they are not known. A key that replaces another affects the foreign keys of that one too.
+  void add_key(const ObjectName& table, ConstraintKind kind, const std::vector<std::string>& columns) {
+    if (!exact_ || columns.empty() || lost_key_.contains(key_of(table))) return change(kKeys, table);
+    change(kSomeKey, table);
+    change(kKeys, table, key_detail(columns));
+    if (kind == ConstraintKind::kPrimaryKey) change(kKeys, table, kPrimaryKey);
   }
 
   void follow(const Action& action) {
@@ -301,6 +395,7 @@ class Tracks {
           change_column(object, action.part);
           need(kStrict, object, action.part);
           need(kLaxer, object);
+          if (exact_) need(kNullable, object);
           need(kReaders, object);
           mark_any(footprint.needs, kAnyView);
         },
@@ -311,14 +406,11 @@ class Tracks {
         [&](const op::DropConstraint&) {
           change(kPart, object, action.part);
           change(kLaxer, object);
+          lost_key_.insert(key_of(object));
           if (action.cascade) change(kItself, object);
         },
         [&](const op::ValidateConstraint&) { need(kPart, object, action.part); },
-        [&](const op::Write&) {
-          need_all(object);
-          if (action.is<op::Insert>()) need_for_rows(object);
-          change(kRows, object);
-        },
+        [&](const op::Write&) { write_rows(action); },
         [&](const InFamily<op::Permit, op::Restrict> auto&) { change(kRights, object); },
         [&](const InFamily<op::Select, op::Session, op::Maintenance, op::Reindex> auto&) { need_all(object); },
         [&](const op::Adjust&) {
@@ -365,7 +457,9 @@ class Tracks {
     need_column(action.object, action.part);
     if (action.is<op::SetDefault>()) need_values(action.object, action.part);
     change(kStrict, action.object, action.part);
-    if (action.is<op::DropNotNull>()) change(kLaxer, action.object);
+    if (!action.is<op::DropNotNull>()) return;
+    if (exact_) need(kLaxer, action.object);  // a primary key must be dropped first
+    change(exact_ ? kNullable : kLaxer, action.object);
   }
 
   void add_constraint(const Action& action, const op::AddConstraint& added) {
@@ -383,9 +477,17 @@ class Tracks {
 
   // Of a new column or constraint.
   void note_keys(const Action& action) {
-    refer(action.other);
+    const auto is_foreign_key = [](const Action& part) { return !part.other.name.empty(); };
+    if (exact_ && std::ranges::any_of(parts_of(action), is_foreign_key)) {
+      for (const Action& part : parts_of(action)) refer(part);
+    } else {
+      refer(action);
+    }
     const ConstraintKind kind = constraint_kind(action);
-    if (kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey) change(kKeys, action.object);
+    if (kind != ConstraintKind::kUnique && kind != ConstraintKind::kPrimaryKey) return;
+    const auto* const key = action.as<op::AddConstraint>();
+    if (key == nullptr) return add_key(action.object, kind, {action.part});
+    add_key(action.object, kind, key->using_index.empty() ? key->columns : columns_of_key_index(action));
   }
 
   void change_column(const ObjectName& table, const std::string& column) {
@@ -431,7 +533,9 @@ class Tracks {
         for (const std::string& column : old->included) need(kColumn, old->table, column);
       }
       change(kPart, action.on, action.object.name);
-      if (constraint_kind(action) == ConstraintKind::kUnique) change(kKeys, action.on);
+      built_[action.object.name] = index->columns;
+      if (constraint_kind(action) == ConstraintKind::kUnique)
+        add_key(action.on, ConstraintKind::kUnique, index->columns);
       return;
     }
     need(kOther, action.object);       // a table also defines a row type
@@ -440,7 +544,7 @@ class Tracks {
       need(kShape, action.other);
     }
     for (const Action& part : parts_of(action)) {
-      if (!part.other.name.empty()) refer(part.other);
+      if (!part.other.name.empty()) refer(part);
     }
   }
 
@@ -453,7 +557,9 @@ class Tracks {
       need(kItself, index->table);
       need_columns(index->table, index->columns);
       change(kPart, index->table, object.name);
-      if (index->unique) change(kTwice, index->table);
+      if (!index->unique) return;
+      change(kTwice, index->table);
+      lost_key_.insert(key_of(index->table));
     } else if (is_view(object.kind)) {
       const std::vector<ObjectName>* reads = before_.read_by(object);
       if (reads == nullptr) mark_any(footprint.changes, kAnyView);
@@ -467,14 +573,19 @@ class Tracks {
 
   // Empty if they are not known, which stands for all columns.
   [[nodiscard]] std::vector<std::string> columns_of_key_index(const Action& key) const {
+    if (!exact_) return {};
+    if (const auto* const columns = look_up(built_, key.get<op::AddConstraint>().using_index)) return *columns;
     const KnownIndex* index = before_.index_taken_by(key);
-    return exact_ && index != nullptr ? index->columns : std::vector<std::string>{};
+    return index != nullptr ? index->columns : std::vector<std::string>{};
   }
 
   const Schema& before_;
   bool exact_;
   std::unordered_set<std::string> seen_;
+  std::unordered_set<std::string> lost_key_;       // the tables that may have lost a key so far, by key_of()
   std::optional<std::vector<std::string>> named_;  // columns_named_by() the current statement
+  bool reads_only_named_ = false;
+  std::map<std::string, std::vector<std::string>, std::less<>> built_;  // the columns of each new index, by its name
 };
 
 std::string why(const std::string& what, const ObjectName& shown) {
@@ -525,6 +636,24 @@ Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& state
   return std::move(tracks.footprint);
 }
 
+Footprint renames_in(const std::vector<Analysis>& analyses) {
+  const Schema unknown;
+  Tracks tracks(unknown);
+  for (const Analysis& analysis : analyses) {
+    for (const Action& action : analysis.actions) {
+      if (action.is<op::RenameObject, op::SetSchema>()) {
+        const Aspect aspect = is_routine_or_type(action.object.kind) ? kOther : kItself;
+        for (const ObjectName& name : {action.object, name_after(action)}) tracks.change(aspect, name);
+      } else if (action.is<op::RenameColumn, op::RenameConstraint>()) {
+        const Aspect aspect = action.is<op::RenameColumn>() ? kColumn : kPart;
+        for (const std::string& name : {action.part, std::string(new_name_of(action))})
+          tracks.change(aspect, action.object, name);
+      }
+    }
+  }
+  return std::move(tracks.footprint);
+}
+
 void Footprints::add(Marked& to, const Footprint::Mark& mark, std::size_t number) const {
   const Entry entry{count_, number, mark.shown};
   auto& schemas = to[mark.what];
@@ -565,8 +694,9 @@ std::optional<Footprints::Tie> Footprints::find(const Footprint& footprint) cons
   };
   for (const auto& mark : footprint.needs) consider(changes_, mark);
   for (const auto& mark : footprint.changes) {
-    consider(needs_, mark);
-    if (mark.what.front() != kShape && mark.what != kFreeNames) consider(changes_, mark);
+    // A statement that works beside a NOT NULL also works without it.
+    if (mark.what.front() != kNullable) consider(needs_, mark);
+    if (!commutes(mark)) consider(changes_, mark);
   }
   if (opaque_ && (!best || opaque_->first.order < best->order)) {
     best = opaque_->first;

@@ -38,9 +38,13 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
 
 // Like footprint_of(), but what split wrote touches only its table and the columns that it names: its guards only read
 // the catalog, its dynamic SQL copies a column's attributes, and its triggers keep a copy current whatever else runs.
-// That holds between migrations, but not between the parts of one split.
+// That holds between migrations, but not between the parts of one split. It also tells a table's keys apart, and the
+// columns that its UPDATEs set.
 Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
                             const std::vector<Analysis>& analyses, const Schema& before);
+
+// Only the names that these statements take from an object or give to one.
+Footprint renames_in(const std::vector<Analysis>& analyses);
 
 // A set of numbered footprints that can be searched for conflicts.
 class Footprints {

@@ -199,6 +199,7 @@ class ForwardPlanner {
     std::vector<const Pending*> in_order;
     Footprints touched;
     Footprints touched_widely;  // by Read::wide_footprint
+    Footprints named;           // `touched`, without the unknown effects; only for an author
   };
 
   struct Obstacle {
@@ -271,17 +272,48 @@ class ForwardPlanner {
                    {"depends_on_file", by.migration->up.path}});
   }
 
+  // A deferred migration that uses a name which this one renames. Run afterwards, it would meet another object or none.
+  static std::optional<Obstacle> misdirected_by(const Pending& pending, const Footprints& among,
+                                                const Blocked& blocked) {
+    const auto tie = among.find(renames_in(pending.read.analyses));
+    return tie ? std::optional(Obstacle{blocked.in_order[tie->number], tie->why}) : std::nullopt;
+  }
+
+  // `migrate` honours such a declaration, as released clients do.
+  [[nodiscard]] Result<void> check_declaration(const Pending& pending, const Blocked& blocked) const {
+    const Migration& migration = *pending.migration;
+    if (!request_.for_author || !migration.depends || blocked.in_order.empty()) return {};
+    const auto obstacle = misdirected_by(pending, blocked.named, blocked);
+    if (!obstacle) return {};
+    const Migration& other = *obstacle->pending->migration;
+    return refuse(
+        "RENAME_OVERTAKES",
+        original_of(migration).up.path + ": -- syzygy:depends lets this rename run before post-deploy migration " +
+            other.id.value + " (" + obstacle->why +
+            "), which would then change the wrong object or fail. Remove the declaration" +
+            (migration.step > 0 ? " and split the file again" : "") + ", and deploy the rename once " +
+            migration_id(other.id).value + " is applied",
+        {{"id", migration.id.value}, {"file", original_of(migration).up.path}, {"depends_on", other.id.value}});
+  }
+
   // Markers belong in the author's file, never in its steps.
-  [[nodiscard]] Result<void> depends_on_deferred(const Pending& pending, const Obstacle& obstacle) const {
+  static std::string remedy_for(const Pending& pending, const Obstacle& obstacle, const Blocked& blocked) {
+    const Migration& migration = *pending.migration;
+    const StepId id = migration_id(migration.id);
+    if (belongs_to(obstacle.pending->migration->id, id))
+      return "If " + id.value + " was abandoned, correct it or withdraw it";
+    if (misdirected_by(pending, blocked.touched, blocked))
+      return "If either stage is wrong, correct it with -- syzygy:stage";
+    return "If there is no such dependency, declare the real ones with -- syzygy:depends ID ...|none in " +
+           original_of(migration).up.path + (migration.step > 0 ? " and split it again" : "") +
+           "; if either stage is wrong, correct it with -- syzygy:stage";
+  }
+
+  [[nodiscard]] Result<void> depends_on_deferred(const Pending& pending, const Obstacle& obstacle,
+                                                 const Blocked& blocked) const {
     const Migration& migration = *pending.migration;
     const Migration& other = *obstacle.pending->migration;
-    const StepId id = migration_id(migration.id);
-    const std::string remedy =
-        belongs_to(other.id, id)
-            ? "If " + id.value + " was abandoned, correct it or withdraw it"
-            : "If there is no such dependency, declare the real ones with -- syzygy:depends ID ...|none in " +
-                  original_of(migration).up.path + (migration.step > 0 ? " and split it again" : "") +
-                  "; if either stage is wrong, correct it with -- syzygy:stage";
+    const std::string remedy = remedy_for(pending, obstacle, blocked);
     return refuse("PLAN_AMBIGUOUS",
                   "migration " + named(migration.id, pending.decision) + " depends on " +
                       named(other.id, obstacle.pending->decision) + " (" + obstacle.why + "), which " +
@@ -290,7 +322,8 @@ class ForwardPlanner {
                   {{"id", migration.id.value},
                    {"file", migration.up.path},
                    {"depends_on", other.id.value},
-                   {"depends_on_file", other.up.path}});
+                   {"depends_on_file", other.up.path},
+                   {"why", obstacle.why}});
   }
 
   struct AccessChange {
@@ -469,6 +502,9 @@ class ForwardPlanner {
       blocked.reasons.emplace(migration.id, &by);
       blocked.touched.add(blocked.in_order.size(), footprint);
       blocked.touched_widely.add(blocked.in_order.size(), wide_footprint);
+      if (request_.for_author)
+        blocked.named.add(blocked.in_order.size(),
+                          {.opaque = {}, .needs = footprint.needs, .changes = footprint.changes});
       blocked.in_order.push_back(&pending);
       result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
     };
@@ -488,8 +524,9 @@ class ForwardPlanner {
       hold_back(pending, std::string(to_string(pending.decision.stage)) + ", " + pending.decision.why);
       return {};
     } else if (obstacle) {
-      return depends_on_deferred(pending, *obstacle);
+      return depends_on_deferred(pending, *obstacle, blocked);
     }
+    SYZYGY_TRY(check_declaration(pending, blocked));
     if (waits_for_backfill(pending, wide_footprint)) return {};
     SYZYGY_TRY(check_access(pending, false));
     PlannedStep& step = result_.steps.emplace_back(planned(migration, migration.id, Direction::kUp, migration.up,

@@ -27,6 +27,7 @@
 #include "migration/sql/uses/analysis_cache.h"
 #include "workflow/check/captured_checks.h"
 #include "workflow/check/guard_checks.h"
+#include "workflow/check/hold_check.h"
 #include "workflow/check/java_checks.h"
 #include "workflow/check/merged_checks.h"
 #include "workflow/check/rails_checks.h"
@@ -261,6 +262,11 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
     }
   };
   check_tool_steps(*before);
+  if (auto wait = wait_during_hold(migrations, pending_of(config, migrations, files), request)) {
+    verdict.wait_during_hold = *std::move(wait);
+  } else {
+    verdict.problems.push_back(problem_of_plan(config, migrations, wait.error()));
+  }
   for (const migration::PlannedStep& step : before->steps) {
     verdict.before.push_back(described(step));
     applied.push_back({step.step.id, "", step.step.stage});
