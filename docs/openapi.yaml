@@ -1335,6 +1335,7 @@ components:
           $ref: "#/components/schemas/Compatibility.Kind"
         step:
           type: string
+          description: "with KIND_COMPATIBLE: a step that the release lacks, and that only changed indexes; empty: none"
         text:
           type: string
           description: "one sentence, for people"
@@ -2169,6 +2170,9 @@ components:
           items:
             type: string
           description: "IDs of the backfills whose result the step depends on; at most 256"
+        onlyIndexes:
+          type: boolean
+          description: "it only builds, renames or drops indexes that are not unique. Absent: it may break a release"
     BeginStepResponse:
       type: object
       properties:
@@ -2608,6 +2612,9 @@ components:
           description: "check `manifest` against this history instead of the daemon's. Nothing is recorded then"
           allOf:
             - $ref: "#/components/schemas/AppliedSteps"
+        mayLackIndexes:
+          type: boolean
+          description: "the caller warns of a compatible release's `step`. Absent: such a release is KIND_LACKS_APPLIED"
     CheckReleaseResponse:
       type: object
       properties:

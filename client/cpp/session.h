@@ -208,6 +208,7 @@ struct StepStart {
   std::size_t index = 0;  // in the round's plan
   bool backfill = false;
   std::vector<StepId> after_backfills = {};  // whose result it depends on
+  bool only_indexes = false;                 // it only builds, renames or drops indexes that are not unique
 };
 
 struct RunResult {

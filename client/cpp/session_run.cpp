@@ -106,6 +106,7 @@ Result<v1::BeginStepResponse> Session::Impl::begin_step(const StepStart& step, B
   request.set_target(options_.target.value);
   request.set_step_index(static_cast<std::uint32_t>(step.index));
   request.set_backfill(step.backfill);
+  request.set_only_indexes(step.only_indexes);
   for (const StepId& id : step.after_backfills) request.add_after_backfills(id.value);
 
   auto answer = ask_to_begin(*client_, request, Bound{until, stop_});

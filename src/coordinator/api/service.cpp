@@ -150,6 +150,13 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
     error.code = ErrorCode::kUnimplemented;  // as from a daemon of that format, which released clients expect
     return done(std::unexpected(std::move(error)));
   }
+  if (!query.may_lack_indexes) {
+    done = [done = std::move(done)](Result<round::Compatibility> found) {
+      using Kind = round::Compatibility::Kind;
+      if (found && found->kind == Kind::kCompatible && !found->step.empty()) found->kind = Kind::kLacksApplied;
+      done(std::move(found));
+    };
+  }
   if (query.record && !query.applied && query.manifest && !query.release.empty() &&
       authorise(caller, access::Call::kReportInstance, query.target)) {
     return submit(caller, query.target, round::RegisterRelease{query.release, *std::move(query.manifest)},

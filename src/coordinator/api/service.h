@@ -48,6 +48,7 @@ struct ReleaseQuery {
   std::optional<round::Manifest> manifest;
   bool record = false;  // also register the manifest for the release, if the caller may report instances
   std::optional<std::vector<round::ListedStep>> applied = {};  // compare the manifest with this history instead
+  bool may_lack_indexes = false;  // the caller warns of the step that a compatible answer names
 };
 
 class Service {

@@ -16,6 +16,7 @@ IncarnationId deployments_key() { return IncarnationId{"\nannex 2"}; }
 IncarnationId terms_key() { return IncarnationId{"\nannex 3"}; }
 IncarnationId deployers_key() { return IncarnationId{"\nannex 4"}; }
 IncarnationId expiry_key() { return IncarnationId{"\nannex 5"}; }
+IncarnationId index_steps_key() { return IncarnationId{"\nannex 6"}; }
 
 template <class... Values>
 Answered annex_entry(const Values&... values) {
@@ -85,6 +86,7 @@ Record pack_annex(Record record) {
   pack_entry(record, terms_key(), third_entry(record.annex));
   pack_entry(record, deployers_key(), fourth_entry(record.annex));
   pack_entry(record, expiry_key(), fifth_entry(record.annex));
+  pack_entry(record, index_steps_key(), std::tie(record.annex.index_steps));
   const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
   if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
@@ -96,7 +98,8 @@ bool unpack_annex(Record& record) {
   return unpack_first_entry(record) && unpack_deployments(record) &&
          unpack_entry(record, terms_key(), third_entry(record.annex)) &&
          unpack_entry(record, deployers_key(), fourth_entry(record.annex)) &&
-         unpack_entry(record, expiry_key(), fifth_entry(record.annex));
+         unpack_entry(record, expiry_key(), fifth_entry(record.annex)) &&
+         unpack_entry(record, index_steps_key(), std::tie(record.annex.index_steps));
 }
 
 }  // namespace syzygy::round

@@ -15,6 +15,13 @@ void note_backfill(Draft& draft, const Step& step) {
   backfills.erase(std::ranges::min_element(backfills, {}, [](const auto& entry) { return entry.second.since; }));
 }
 
+void note_index_step(Draft& draft, const Step& step) {
+  auto& steps = draft.record.annex.index_steps;
+  steps.try_emplace(tag_of(step), draft.now);
+  if (steps.size() <= kIndexStepsMax) return;
+  steps.erase(std::ranges::min_element(steps, {}, [](const auto& entry) { return entry.second; }));
+}
+
 // Whether a release that lacks the backfill, and that `step` breaks, has run since then. An instance that is still
 // running closes the gate by itself.
 bool old_code_ran(const Record& record, const Round& round, const Step& step, const StepId& backfill, Instant since) {
@@ -74,6 +81,7 @@ Reply on_begin_step(Draft& draft, const BeginStep& begin) {
     if (view.only_unheard()) return step_reply(Verdict::kWait, *round, why_not_clear(view));
     if (view.shut) return step_reply(Verdict::kStop, *round, stop_at_gate(draft, *round, begin.step_index, view));
     if (begin.backfill && step.direction == Direction::kUp) note_backfill(draft, step);
+    if (begin.only_indexes && step.direction == Direction::kUp) note_index_step(draft, step);
   }
   record.annex.asking = begin.token;
   record.annex.begun_step = begin.step_index;

@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
 // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity;
 // 7: release sets; 8: the gate before each step; 9: the terms of a vote
-constexpr std::uint64_t kCommandVersion = 9;
+constexpr std::uint64_t kCommandVersion = 10;
 
 std::unexpected<Error> corrupt(std::string_view what) {
   return failure(ErrorCode::kDataLoss, "RECORD_CORRUPT",
@@ -102,7 +102,7 @@ std::uint64_t command_version(const auto&) { return 3; }
 std::uint64_t command_version(const Vote&) { return 5; }
 std::uint64_t command_version(const Attend&) { return 5; }
 std::uint64_t command_version(const RegisterRelease&) { return 7; }
-std::uint64_t command_version(const BeginStep&) { return 8; }
+std::uint64_t command_version(const BeginStep& begin) { return begin.only_indexes ? 10 : 8; }
 std::uint64_t command_version(const Progressed& progressed) { return progressed.activity ? 6 : 3; }
 std::uint64_t command_version(const RejectedReport& rejected) { return rejected.address.empty() ? 7 : 8; }
 

@@ -138,6 +138,7 @@ struct BeginStep {
   std::uint32_t step_index = 0;
   bool backfill = false;
   std::vector<StepId> after_backfills = {};  // whose result the step depends on
+  bool only_indexes = false;                 // it only builds, renames or drops indexes that are not unique
 };
 
 struct Progressed {

@@ -42,7 +42,9 @@ class Comparison {
   }
 
   void found_lacking(const Step& step, StepState state = StepState::kApplied) {
-    if (Kind::kLacksApplied < worst_.kind) worst_ = {Kind::kLacksApplied, step.id, state, undeclared_name(step)};
+    const bool only_slows = record_.annex.index_steps.contains(tag_of(step));
+    const Kind kind = only_slows ? Kind::kCompatible : Kind::kLacksApplied;
+    if (kind < worst_.kind || worst_.step.empty()) worst_ = {kind, step.id, state, undeclared_name(step)};
   }
 
   // Empty if every name is declared compatible with the step.
@@ -176,7 +178,8 @@ std::string describe(const Compatibility& compatibility, const std::string& subj
     case Kind::kCompatible:
       break;
   }
-  return subject + " is compatible with the schema";
+  const std::string slow = ", but its queries may be slow: it lacks migration " + step + ", which changes indexes";
+  return subject + " is compatible with the schema" + (step.empty() ? "" : slow);
 }
 
 }  // namespace syzygy::round

@@ -20,7 +20,7 @@ struct Compatibility {
     kCompatible,
   };
   Kind kind = Kind::kCompatible;
-  StepId step;
+  StepId step;  // with kCompatible: one that the release lacks, and that only changed indexes; empty if there is none
   StepState state = StepState::kApplied;  // of a step that the release lacks
   ReleaseName name = {};                  // of a release that lacks a step, if the daemon knows one
 

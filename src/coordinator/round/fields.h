@@ -355,6 +355,7 @@ void fields(Io& io, RejectedReport& v) {
 template <class Io>
 void fields(Io& io, BeginStep& v) {
   io(v.request, v.round, v.token, v.step_index, v.backfill, v.after_backfills);
+  if (io.version >= 10) io(v.only_indexes);
 }
 template <class Io>
 void fields(Io& io, Renew& v) {

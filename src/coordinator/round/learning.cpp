@@ -33,10 +33,12 @@ bool is_outdated(const Record& record, const Join& join) {
   });
 }
 
-void update_backfills(Annex& annex, const Step& done) {
+void update_marks(Annex& annex, const Step& done) {
   for (auto& [tag, backfill] : annex.backfills) backfill.holds.erase(tag_of(done));
   if (done.direction == Direction::kUp) return;
-  std::erase_if(annex.backfills, [&](const auto& entry) { return same_id(step_of_tag(entry.first), done.id); });
+  const auto is_reverted = [&](const auto& entry) { return same_id(step_of_tag(entry.first), done.id); };
+  std::erase_if(annex.backfills, is_reverted);
+  std::erase_if(annex.index_steps, is_reverted);
 }
 
 }  // namespace
@@ -110,7 +112,7 @@ void learn_outcome(Draft& draft, const Round& round, std::size_t done) {
   for (const Step& step : steps) record.annex.decided.erase(tag_of(step));
   update_failures(record, round, steps);
   if (round.plan.opaque) return;
-  for (const Step& step : steps) update_backfills(record.annex, step);
+  for (const Step& step : steps) update_marks(record.annex, step);
   if (!steps.empty() && !is_forward(round.plan)) {
     for (auto& [party, ballot] : record.ballots) {
       if (!ballot.steps.ranges.empty()) revoke_ballot(draft, ballot, "a migration was reverted; vote again");
@@ -130,6 +132,7 @@ void forget_history(Draft& draft) {
   catalog.has_history = false;
   draft.record.catalog.assign(std::move(catalog));
   draft.record.annex.backfills.clear();
+  draft.record.annex.index_steps.clear();
   draft.record.annex.failures.clear();
   draft.record.annex.deployers.clear();
   draft.record.annex.deferrals.clear();

@@ -387,7 +387,8 @@ struct StartedBackfill {
 
   friend bool operator==(const StartedBackfill&, const StartedBackfill&) = default;
 };
-inline constexpr std::size_t kBackfillsMax = 256;  // of one record; the oldest is forgotten
+inline constexpr std::size_t kBackfillsMax = 256;   // of one record; the oldest is forgotten
+inline constexpr std::size_t kIndexStepsMax = 256;  // likewise
 
 // The releases that a party has run, from which a rollback is recognised (display_state.h).
 struct Rollout {
@@ -510,6 +511,8 @@ struct Annex {
   // The fifth entry.
   DefaultExpiry default_expiry;
   Instant store_lost_at;  // when a loss or restore of the store was noticed; 0 once an operator has paused or resumed
+  // The sixth entry.
+  std::map<std::string, Instant> index_steps;  // when each step with BeginStep::only_indexes began, by tag_of()
 
   friend bool operator==(const Annex&, const Annex&) = default;
 };

@@ -211,7 +211,7 @@ std::size_t weight(const Record& record) {
     for (const ReusedName::Former& former : reused.former) add_set(former.steps);
     if (reused.original) add_set(*reused.original);
   }
-  bytes += record.annex.summaries.size() * (kStepBytes + kPartyBytes);
+  bytes += record.annex.summaries.size() * (kStepBytes + kPartyBytes) + record.annex.index_steps.size() * kStepBytes;
   for (const auto& [tag, backfill] : record.annex.backfills) bytes += (1 + backfill.holds.size()) * kStepBytes;
   if (record.gate.unreported) add_waiver(*record.gate.unreported);
   if (record.gate.paused) add_waiver(*record.gate.paused);

@@ -17,6 +17,7 @@
 #include "applier/history/adopter.h"
 #include "applier/history/editor.h"
 #include "applier/history/local_steps.h"
+#include "applier/index_steps.h"
 #include "applier/setup.h"
 #include "applier/steps/keeping_operation.h"
 #include "applier/steps/operation.h"
@@ -178,6 +179,7 @@ class GuardedTarget final : public Target {
     }
     const auto confined = may_query ? confinement_.prepare(step) : std::nullopt;
     if (!confined) return unconfined(step, confined.error());
+    if (changes_only_plain_indexes(step)) mark_index_step(session_, run, step.step);
     if (counter_) counter_->begin(step, run.empty_database);
     StepRunner runner(services_, {run, *confined ? **confined : step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();
@@ -188,6 +190,10 @@ class GuardedTarget final : public Target {
       tool_history_.invalidate();
     }
     return result;
+  }
+
+  bool changes_only_plain_indexes(const migration::PlannedStep& step) override {
+    return applier::changes_only_plain_indexes(session_.db(), step);
   }
 
   Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) override {

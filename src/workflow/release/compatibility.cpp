@@ -40,19 +40,21 @@ std::string presence_command(const Config& config, std::vector<std::string> argu
   return migration::suggest(migration::suggested::kPresence, command_flags(config), arguments);
 }
 
-std::string advice_for_version(const Config& config, const StepId& step) {
-  const StepId id = migration::migration_id(step);
-  // A half-finished migration cannot be reverted, so that case comes first.
-  const bool may_be_half_finished = config.steps_files || id != step;
-  std::string advice =
-      may_be_half_finished
-          ? ". If only some steps of that migration are applied, take them back from a release that contains it: " +
-                migration::suggest(migration::suggested::kAbandon, command_flags(config), {id.value}) +
-                "\nOtherwise deploy"
-          : ". Deploy";
-  advice += " a release that contains that migration, or revert it first if it has a down migration";
+std::string subject_of(const std::string& release) { return release.empty() ? "this release" : "release " + release; }
+
+std::string advice_for_version(const Config& config) {
+  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
   if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
   return advice;
+}
+
+// `abandon` refuses a migration that has finished, which is the usual case, so this advice comes last.
+std::string advice_for_half_finished(const Config& config, const StepId& step) {
+  const StepId id = migration::migration_id(step);
+  if (!config.steps_files && id == step) return "";
+  return "\nIf only some steps of that migration are applied, it cannot be reverted. Take them back from a release "
+         "that contains it: " +
+         migration::suggest(migration::suggested::kAbandon, command_flags(config), {id.value});
 }
 
 std::string advice_for_text(const std::string& file) {
@@ -69,12 +71,14 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
            presence_command(config, {"gate", "--pause"});
   }
   const std::string file = escape_controls(std::string(repeatable_file(StepId{answer.step()})));
-  std::string advice = file.empty() ? advice_for_version(config, StepId{answer.step()}) : advice_for_text(file);
-  if (answer.release().empty()) return advice;
-  advice += file.empty()
-                ? ". If it does not break this release, declare that: "
-                : ". If the applied text does not break this release, declare that to a daemon newer than 0.5.0: ";
-  return advice + presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
+  std::string advice = file.empty() ? advice_for_version(config) : advice_for_text(file);
+  if (!answer.release().empty()) {
+    advice += file.empty()
+                  ? ". If it does not break this release, declare that: "
+                  : ". If the applied text does not break this release, declare that to a daemon newer than 0.5.0: ";
+    advice += presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
+  }
+  return file.empty() ? advice + advice_for_half_finished(config, StepId{answer.step()}) : advice;
 }
 
 std::string compatibility_advice(const Config& config, const v1::Compatibility& answer) {
@@ -136,7 +140,7 @@ v1::Compatibility compatibility_of(const v1::Manifest& manifest, const v1::Appli
   v1::Compatibility answer;
   answer.set_kind(static_cast<v1::Compatibility::Kind>(1 + static_cast<int>(found.kind)));
   answer.set_step(found.step.value);
-  answer.set_text(round::describe(found, release.empty() ? "this release" : "release " + release));
+  answer.set_text(round::describe(found, subject_of(release)));
   return answer;
 }
 
@@ -158,6 +162,7 @@ std::optional<v1::Compatibility> compatibility_at_daemon(const Context& context,
   request.set_release(release);
   *request.mutable_manifest() = with_all_stages(manifest);
   *request.mutable_applied() = applied;
+  request.set_may_lack_indexes(true);
   const Bound bound{std::min(until, plus(BootClock::now(), kDeclarationsWithin)), &context.stop};
   const auto answer = client.check_release(request, bound);
   if (!answer || !answer->used_applied()) return std::nullopt;
@@ -170,24 +175,38 @@ v1::Compatibility compatibility_to_start(const Context& context, Client* client,
     const auto answer = compatibility_at_daemon(context, *client, manifest, compared.applied, release, until);
     const bool is_forgotten =
         answer && compared.excused.contains(answer->step()) && has_lost_declarations(context, *client, release);
-    if (answer && !is_forgotten) return *answer;
+    if (answer && !is_forgotten) return with_index_step(*answer, compared, release);
   }
   v1::Compatibility recorded = compatibility_as_recorded(manifest, compared, release);
   if (!compared.excused.empty() && recorded.kind() == v1::Compatibility::KIND_COMPATIBLE) {
     context.reporter.info("the daemon cannot confirm that release " + escape_controls(release) +
                           " is declared compatible; relying on the record of its deployment");
   }
-  return recorded;
+  return with_index_step(std::move(recorded), compared, release);
 }
 
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const ComparedHistory& compared, const std::string& release,
                                              const Connect& connect) {
   v1::Compatibility own = compatibility_of(manifest, compared.applied, release);
-  if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.config.target.empty()) return own;
+  if (own.kind() != v1::Compatibility::KIND_LACKS_APPLIED || context.config.target.empty()) {
+    return with_index_step(std::move(own), compared, release);
+  }
   const auto client = connect();
   if (!client) context.reporter.info(client.error().error.message);
   return compatibility_to_start(context, client ? client->get() : nullptr, manifest, compared, release);
+}
+
+v1::Compatibility with_index_step(v1::Compatibility answer, const ComparedHistory& compared,
+                                  const std::string& release) {
+  if (answer.kind() != v1::Compatibility::KIND_COMPATIBLE || compared.index_step.empty()) return answer;
+  answer.set_step(compared.index_step.value);
+  answer.set_text(round::describe({round::Compatibility::Kind::kCompatible, compared.index_step}, subject_of(release)));
+  return answer;
+}
+
+bool may_be_slow(const v1::Compatibility& answer) {
+  return answer.kind() == v1::Compatibility::KIND_COMPATIBLE && !answer.step().empty();
 }
 
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer) {

@@ -16,6 +16,7 @@ namespace syzygy::workflow {
 struct ComparedHistory {
   v1::AppliedSteps applied;  // a repeatable text is post-deploy only if the release predates it (missed_texts.h)
   history::ExcusedSteps excused = {};  // as `migrate` has recorded them for --release
+  StepId index_step = {};  // one that the release lacks, and that `applied` calls pre-deploy as it only changed indexes
 };
 
 // False if the directory has every applied text and post-deploy migration, so that nothing more need be read. Pure.
@@ -50,6 +51,12 @@ v1::Compatibility compatibility_to_start(const Context& context, Client* client,
 v1::Compatibility compatibility_with_history(const Context& context, const v1::Manifest& manifest,
                                              const ComparedHistory& compared, const std::string& release,
                                              const Connect& connect);
+
+// Lets a compatible answer name ComparedHistory::index_step, of which the daemon is not told. Pure.
+v1::Compatibility with_index_step(v1::Compatibility answer, const ComparedHistory& compared,
+                                  const std::string& release);
+// Whether the release is compatible, but lacks a step that changed indexes. The answer's text is then a warning.
+bool may_be_slow(const v1::Compatibility& answer);
 
 // The answer's text, followed by what to do about it.
 std::string compatibility_text(const Config& config, const v1::Compatibility& answer);

@@ -72,6 +72,7 @@ Attempt<DeployAnswer> refused_by_daemon(const Config& config, const Error& error
 
 Attempt<DeployAnswer> ask_about_release(const Context& context, Client& client, v1::CheckReleaseRequest request) {
   request.set_target(context.config.target);
+  request.set_may_lack_indexes(true);
   const auto response = client.check_release(request, context.call_bound());
   if (!response) return refused_by_daemon(context.config, response.error());
   return DeployAnswer{response->compatibility(), compatibility_text(context.config, response->compatibility())};
@@ -116,8 +117,9 @@ Attempt<DeployAnswer> can_deploy_directory(const Context& context, const Connect
   if (!found) return unplanned(found.error());
   if (!found->manifest || !found->compared) return too_long_to_compare();
   // A directory need not belong to SYZYGY_RELEASE, so it has neither that name nor its excused migrations.
-  const v1::Compatibility verdict =
-      compatibility_with_history(context, *found->manifest, {found->compared->applied}, "", connect);
+  const v1::Compatibility verdict = compatibility_with_history(
+      context, *found->manifest, {.applied = found->compared->applied, .index_step = found->compared->index_step}, "",
+      connect);
   DeployAnswer answer{verdict, compatibility_text(context.config, verdict)};
   if (!is_safe(answer)) return answer;
   if (found->plan_error) return unplanned(*found->plan_error);

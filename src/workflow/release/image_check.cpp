@@ -17,6 +17,7 @@ Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client&
   request.set_release(config.release);
   *request.mutable_manifest() = manifest;
   request.set_record(record);
+  request.set_may_lack_indexes(true);
   const Duration limit = record ? kRecordReleaseWithin : config.connect_timeout;
   return client.check_release(request, context.within(limit));
 }
@@ -26,7 +27,7 @@ Attempt<void> report_image(const Context& context, const WaitOptions& args, cons
   if (answer.kind() == v1::Compatibility::KIND_CHECKSUM_DIFFERS || (lacks && args.fail_on_incompatible)) {
     return exit_with(kExitPlan, compatibility_text(context.config, answer));
   }
-  if (lacks) context.reporter.warn(compatibility_text(context.config, answer));
+  if (lacks || may_be_slow(answer)) context.reporter.warn(compatibility_text(context.config, answer));
   if (exit_code(answer) == kExitGate) return skip_image_check(args, escape_controls(answer.text()) + kCheckDirectly);
   return {};
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "history/index_record.h"
 #include "migration/plan/applied_steps.h"
 #include "migration/plan/missed_texts.h"
 #include "workflow/pending/accepted.h"
@@ -30,6 +31,13 @@ void list_missed_text(const StepId& text, std::size_t row, v1::AppliedSteps& app
   step.set_id(text.value);
   step.set_checksum(fmt::format("{:016x}", row));
   step.set_stage(v1::STAGE_POST_DEPLOY);
+}
+
+void allow_lacking(const StepId& index_step, ComparedHistory& compared) {
+  for (v1::ListedStep& step : *compared.applied.mutable_steps()) {
+    if (step.id() == index_step.value) step.set_stage(v1::STAGE_PRE_DEPLOY);
+  }
+  if (compared.index_step.empty()) compared.index_step = index_step;
 }
 
 }  // namespace
@@ -77,9 +85,15 @@ std::optional<ComparedHistory> HistoryReader::read_to_compare(applier::Target& t
     list_missed_text(texts_.rows[row].id, row, compared.applied);
   const std::string& release = context_.config.release;
   const auto manifest = manifest_of(directory_);
-  if (release.empty() || !manifest || lacked_steps(*manifest, compared.applied).empty()) return compared;
-  // A role that cannot read the audit table still gets the daemon's answer.
-  if (const auto audit = target.audit()) compared.excused = history::excused_in(*audit, release);
+  const history::ExcusedSteps lacked = manifest ? lacked_steps(*manifest, compared.applied) : history::ExcusedSteps{};
+  if (lacked.empty()) return compared;
+  const auto audit = target.audit();
+  if (!audit) return compared;  // a role that cannot read that table still gets the daemon's answer
+  if (!release.empty()) compared.excused = history::excused_in(*audit, release);
+  for (const migration::AppliedStep& step : *history_) {
+    if (lacked.contains(step.id.value) && history::is_index_step(*audit, step.id, step.content))
+      allow_lacking(step.id, compared);
+  }
   return compared;
 }
 

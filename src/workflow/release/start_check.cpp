@@ -130,6 +130,7 @@ StartCheck::Verdict StartCheck::ask_daemon(const v1::Manifest* manifest) {
   v1::CheckReleaseRequest request;
   request.set_target(config_.target);
   request.set_release(config_.release);
+  request.set_may_lack_indexes(true);
   if (manifest != nullptr) *request.mutable_manifest() = *manifest;
   const auto answer = client_->check_release(request, daemon_bound(kStartCallMax));
   if (!answer) return unanswered(answer.error());
@@ -167,7 +168,7 @@ StartCheck::Verdict StartCheck::unanswered(const Error& error) {
 StartCheck::Verdict StartCheck::verdict_of(const v1::Compatibility& answer) const {
   switch (answer.kind()) {
     case v1::Compatibility::KIND_COMPATIBLE:
-      return {Verdict::Kind::kCompatible, ""};
+      return {Verdict::Kind::kCompatible, may_be_slow(answer) ? escape_controls(answer.text()) : ""};
     case v1::Compatibility::KIND_NEEDS_PENDING:
       return {Verdict::Kind::kPending, escape_controls(answer.text())};
     case v1::Compatibility::KIND_CHECKSUM_DIFFERS:
@@ -186,7 +187,7 @@ Attempt<void> StartCheck::conclude(const Verdict& verdict) {
   };
   switch (verdict.kind) {
     case Verdict::Kind::kCompatible:
-      return {};
+      return verdict.text.empty() ? Attempt<void>{} : tolerate(verdict.text);
     case Verdict::Kind::kPending:
       return exit_with(kExitPlan, "not starting the command: " + verdict.text);
     case Verdict::Kind::kContested:

@@ -72,7 +72,10 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOp
   const auto at_daemon = compatibility_at_daemon(context, client, *found->manifest, applied, config.release);
   record_excused(context, migrations.target(), *found, at_daemon);
   if (!args.checks_compatibility) return std::nullopt;
-  const v1::Compatibility answer = at_daemon ? *at_daemon : compatibility_of(*found->manifest, applied, config.release);
+  const v1::Compatibility answer =
+      with_index_step(at_daemon ? *at_daemon : compatibility_of(*found->manifest, applied, config.release),
+                      *found->compared, config.release);
+  if (may_be_slow(answer)) context.reporter.warn(compatibility_text(config, answer));
   if (exit_code(answer) == kExitOk) return std::nullopt;
   return Ended{exit_code(answer), Outcome::kNotDeployable, compatibility_text(config, answer)};
 }

@@ -99,6 +99,10 @@ std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& 
   return found;
 }
 
+StepStart GatedTarget::start_of(std::size_t index, const migration::PlannedStep& step) const {
+  return {index, step.backfill.has_value(), backfills_before(step), target_.changes_only_plain_indexes(step)};
+}
+
 bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) const {
   const auto view = session_.view();
   const v1::Round* own = view != nullptr && view->revision() > allowed.revision ? find_round(*view, round) : nullptr;
@@ -107,8 +111,7 @@ bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) c
 
 bool GatedTarget::allows(const RoundId& round, const migration::PlannedStep& step, const std::stop_token& stop) {
   const auto index = static_cast<std::size_t>(std::ranges::find(plan_, step.step) - plan_.begin());
-  GateAnswer answer =
-      ask_gate(context_, session_, round, {index, step.backfill.has_value(), backfills_before(step)}, stop);
+  GateAnswer answer = ask_gate(context_, session_, round, start_of(index, step), stop);
   if (auto* end = std::get_if<RunEnd>(&answer)) end_ = std::move(*end);
   return std::holds_alternative<StepAllowed>(answer);
 }
@@ -119,7 +122,7 @@ applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const 
   const auto index = static_cast<std::size_t>(std::ranges::find(plan_, step.step) - plan_.begin());
   if (!must_ask(index)) return target_.apply_step(run, step, options, progress, stop);
   asked_ = true;
-  const StepStart start{index, step.backfill.has_value(), backfills_before(step)};
+  const StepStart start = start_of(index, step);
   StepAllowed allowed;
   applier::ApplyOptions gated = options;
   gated.may_start = [&] {

@@ -54,6 +54,7 @@ class GatedTarget final : public applier::StepTarget {
  private:
   [[nodiscard]] bool must_ask(std::size_t index) const;
   [[nodiscard]] std::vector<StepId> backfills_before(const migration::PlannedStep& step) const;
+  [[nodiscard]] StepStart start_of(std::size_t index, const migration::PlannedStep& step) const;
   [[nodiscard]] bool has_closed(const RoundId& round, const StepAllowed& allowed) const;
 
   applier::StepTarget& target_;

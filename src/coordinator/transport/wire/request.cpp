@@ -435,7 +435,8 @@ Result<TargetCommand> to_command(const v1::BeginStepRequest& request) {
                          .round = RoundId(request.round_id()),
                          .token = Token(request.token()),
                          .step_index = request.step_index(),
-                         .backfill = request.backfill()};
+                         .backfill = request.backfill(),
+                         .only_indexes = request.only_indexes()};
   for (const std::string& backfill : request.after_backfills()) begin.after_backfills.emplace_back(backfill);
   return TargetCommand{request.target(), std::move(begin)};
 }
@@ -657,6 +658,7 @@ Result<api::ReleaseQuery> to_query(const v1::CheckReleaseRequest& request) {
   api::ReleaseQuery query{request.target(), ReleaseName(request.release()), std::nullopt, request.record()};
   if (request.has_manifest()) query.manifest = SYZYGY_TRY(manifest_of(request.manifest()));
   if (request.has_applied()) query.applied = SYZYGY_TRY(listed_steps_of(request.applied().steps(), "applied.steps"));
+  query.may_lack_indexes = request.may_lack_indexes();
   return query;
 }
 static_assert(v1::GATE_MODE_OFF - v1::GATE_MODE_ENFORCE == static_cast<int>(round::GateMode::kOff));
