@@ -34,7 +34,7 @@ class BadInput(CliTest):
             self.refused(syzygy(*site.migrate("eu-west", quorum=None), "--quorum", quorum), 2, "quorum")
         for party in ("", "two\nlines", "\u00e9" * 2048):
             run = syzygy(*site.migrate(party))
-            self.refused(run, 2, "party")
+            self.refused(run, 2, "region")
             self.assertLess(len(run.err), 1000, run.err)
         for target in ("", "two\nlines", "\u00e9" * 2048):
             run = syzygy("migrate", "--target", target, "--party", "a", "--quorum", "1", "--database", site.database, "--dir", site.dir,
@@ -202,7 +202,7 @@ class BadInput(CliTest):
         for party in PARTIES[:2]:
             crowd.start(*crowd.migrate(party, "--voter-only", quorum=2), name=party)
         crowd.until("2 of 2")
-        self.refused(syzygy(*crowd.migrate(PARTIES[2], quorum=2)), 75, "parties")
+        self.refused(syzygy(*crowd.migrate(PARTIES[2], quorum=2)), 75, "regions")
 
     def test_databases(self) -> None:
         site = self.site(m0001_users=USERS)
