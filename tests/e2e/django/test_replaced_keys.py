@@ -93,7 +93,7 @@ class ReplacedKeyTest(DeveloperCase):
 
         self.assertIn("no issues", self.manage("check"))
         findings = json.loads(self.manage("syzygylint", "--unapplied", "--no-cache", "--output", "json"))["findings"]
-        self.assertEqual([one["migration"] for one in findings if one["rule"] == "unused-ignore"], [])
+        self.assertEqual([one["migration"] for one in findings if one["rule"] in ("unused-ignore", "late-unique-drop")], [])
         url = f"{self.postgres.url.rpartition('/')[0]}/{self.site.database}"
         self.manage("migrate", "--pre-deploy", WRITES=url)
         self.manage("migrate", WRITES=url)

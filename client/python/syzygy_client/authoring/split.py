@@ -160,6 +160,11 @@ def _assign_groups(steps: List[_Step], replacements: Replacements) -> None:
         if last and step.group >= _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
             why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
             step.verdict = ambiguous(why, step.verdict.rule)
+    # New code needs the default of a removed field until its column is gone, so DropDatabaseDefault stays with RemoveField.
+    removals = [step.whole for step in steps if step.group is _Group.LAST and isinstance(step.whole, migrations.RemoveField)]
+    for step in steps:
+        if step.group is _Group.LATE and step.whole in removals:
+            step.group = _Group.LAST
 
 
 def _must_precede(earlier: _Step, step: _Step, replacements: Replacements) -> bool:

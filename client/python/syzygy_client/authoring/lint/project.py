@@ -370,7 +370,7 @@ class Project:
         dropped = {one.name for one in operations if isinstance(one, RemoveConstraint)}
         added = [one.constraint.name for one in operations if isinstance(one, AddConstraint)]
         only_swaps = bool(added) and dropped.issuperset(added) and len(operations) == len(dropped) + len(added)
-        return rule == "drop-unique" or (rule == "new-unique" and only_swaps)
+        return rule in ("drop-unique", "late-unique-drop") or (rule == "new-unique" and only_swaps)
 
     def _is_edited(self, finding: Finding) -> bool:
         app, _, name = finding.migration.partition(".")
