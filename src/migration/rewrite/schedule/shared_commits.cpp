@@ -16,6 +16,8 @@
 namespace syzygy::migration {
 namespace {
 
+// Each group only adds to those of the earlier passes, whose order shared_commits.h gives. A file that runs outside a
+// transaction has no commit to share.
 bool has_shared_commits(const SplitDraft& draft) {
   return draft.options.dialect == Dialect::kPostgres && draft.options.keeps_authors_intent &&
          !draft.migration.up.no_transaction;
@@ -75,6 +77,8 @@ bool is_deferred_by_answer(const SplitDraft& draft, std::size_t statement) {
   return draft.answer_for(statement) == Stage::kPostDeploy && marked_stage(draft) != Stage::kPostDeploy;
 }
 
+// Nullopt unless the statement writes rows, and a later one creates a trigger on a table that it reads or writes, or
+// makes the function of an existing trigger maintain the filled column.
 std::optional<FillBeforeTrigger> triggers_after(const SplitDraft& draft, std::size_t statement) {
   const Analysis& analysis = draft.effects[statement];
   const Action& fill = analysis.actions.front();
@@ -102,6 +106,7 @@ bool locks_for_fill(const Action& action, const FillBeforeTrigger& found, const 
          names_any(fill, {&action.part, 1});
 }
 
+// The group begins with the first lock, such as the ADD COLUMN of the filled column, and ends with the last trigger.
 void group_fill(SplitDraft& draft, const FillBeforeTrigger& found) {
   const Action& fill = draft.effects[found.fill].actions.front();
   const auto locks = [&](const Action& action) { return locks_for_fill(action, found, fill); };
@@ -164,6 +169,7 @@ std::unexpected<Error> ask_about_overloads(const SplitDraft& draft, const Piece&
         edit_fix("if each release needs its own version, give the new function another name")}});
 }
 
+// The drop may stand above or below the creation, since one transaction hides either order.
 Result<void> group_overloads(SplitDraft& draft, Piece& creation) {
   for (Piece& drop : draft.pieces) {
     const Action* dropped = &drop != &creation ? ambiguous_drop(draft, drop, creation.subject()) : nullptr;
@@ -228,6 +234,7 @@ bool redefines_code(const SplitDraft& draft, const Action& action) {
   return action.is<op::CreateRoutine, op::CreateView>() && draft.directory.exists(action.object);
 }
 
+// Whether the code names the table, or is the function of one of the table's triggers.
 bool is_used_by_code(const SplitDraft& draft, const ObjectName& table, const Piece& code) {
   const auto runs_it = [&](const KnownTrigger* trigger) {
     return same_object(trigger->definition.function, code.subject().object);

@@ -1,13 +1,8 @@
 // shared_commits.h - finds the statements that are correct only if they commit together, as they do in the author's
-// file, and gives their pieces one Piece::commit_group:
+// file, and gives their pieces one Piece::commit_group.
 //
-// - a fill, the statement whose lock covers it, and the trigger that takes over from it;
-// - a LOCK, and the later statements that use rows and that no recipe has replaced;
-// - a trigger, and the later drop of another that fires on the same writes;
-// - a routine, and the drop of an overload whose calls it would make ambiguous;
-// - the renames that pass an index's name on to another index;
-// - in a file with a stage marker, the code that it replaces, and the changes to the rows that this code uses.
-//
+// The schedule puts a group in one transaction, and check_files() refuses a group that it had to divide. Some groups
+// decide stages and others depend on them, so the functions are declared in the order in which they must be called.
 // Pure; PostgreSQL only.
 #pragma once
 
@@ -15,16 +10,33 @@
 
 namespace syzygy::migration {
 
-// Keeps such a fill of new columns from the recipes. Call it before the statements are cut into pieces.
+// Keeps the recipes from turning a fill into batches if a trigger takes over from it, as in the first example below.
+// Call it before the statements are cut into pieces.
 void keep_fills_whole_for_triggers(SplitDraft& draft);
 
-// The first four kinds. Call it before assign_stages(). Errors: SPLIT_STAGE_NEEDED.
+// Groups the following. Call it before assign_stages(), because an answer about the last two sets their stage.
+//
+// - A fill, the statement whose lock covers it, and the trigger that takes over from it. A write between them would be
+//   missed:  ADD COLUMN handle; UPDATE users SET handle = ...; CREATE TRIGGER set_handle ...
+// - A LOCK, and the later statements that use rows and that no recipe has replaced:
+//   LOCK orders; INSERT INTO archive SELECT * FROM orders; DELETE FROM orders
+// - A trigger, and the later drop of another that fires on the same writes. Both would fire in between:
+//   CREATE TRIGGER count_v2 ...; DROP TRIGGER count_v1 ...
+// - A routine, and the drop of an overload whose calls it would make ambiguous:
+//   CREATE FUNCTION gross(net int, rate int DEFAULT 2) ...; DROP FUNCTION gross(int)
+//
+// Errors: SPLIT_STAGE_NEEDED.
 Result<void> group_dependent_statements(SplitDraft& draft);
 
-// The fifth kind. Call it between assign_stages() and hold_marked_stage(), which then moves both renames or neither.
+// Groups the renames that pass an index's name on, so that the name is never missing:
+//   ALTER INDEX by_name RENAME TO by_name_old; ALTER INDEX by_name_new RENAME TO by_name
+// Call it after assign_stages(), because only renames of one stage are grouped, and before hold_marked_stage(), which
+// then moves both or neither.
 void group_index_renames(SplitDraft& draft);
 
-// The last kind. REQUIRES: hold_marked_stage().
+// In a file with a stage marker, groups the code that it replaces with the changes to the rows that this code uses:
+//   CREATE OR REPLACE FUNCTION price_in_cents() ...; UPDATE prices SET amount = amount * 100
+// Call it after hold_marked_stage(), because only the pieces that end up in the marked stage are grouped.
 void group_replaced_code(SplitDraft& draft);
 
 }  // namespace syzygy::migration
