@@ -23,7 +23,7 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   # Schedule: groups the pieces into transactions, and checks the result
   schedule/bridged_tables.cpp schedule/draft_checks.cpp schedule/late_archives.cpp schedule/late_triggers.cpp
   schedule/marked_stage.cpp schedule/opened_rows.cpp schedule/renames_in_routines.cpp schedule/shared_commits.cpp
-  schedule/batched_changes.cpp schedule/schedule.cpp
+  schedule/batched_changes.cpp schedule/removals.cpp schedule/schedule.cpp
   # Write: the files
   write/draft_text.cpp write/layout.cpp write/lineage.cpp write/origins.cpp write/staged_write.cpp write/step_undo.cpp
   write/steps_binding.cpp write/steps_layout.cpp
@@ -32,7 +32,7 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   # The plain spelling of a framework's statements
   choose/column_defaults.cpp choose/spelling.cpp patterns/null_defaults.cpp patterns/subcommands.cpp patterns/temporary_defaults.cpp
   # The keys that new code needs, or needs to be gone
-  choose/early_key_drops.cpp choose/new_column_keys.cpp pieces/default_keys.cpp
+  choose/early_key_drops.cpp choose/new_column_keys.cpp choose/stricter_keys.cpp pieces/default_keys.cpp
   sql/column_guard.cpp)
 target_link_libraries(syzygy_migration_rewrite PUBLIC syzygy_migration_plan syzygy_migration_rules
   PRIVATE fmt::fmt pg_query)

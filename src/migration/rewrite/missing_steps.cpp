@@ -104,6 +104,7 @@ void find_missing_steps(const std::vector<Migration>& migrations, const VerdictO
     objection.split_has_recipe = true;
     split.batches_constants = false;  // a migration that was merged before this recipe existed must still run
     split.has_new_recipes = split.keeps_authors_intent = false;
+    split.orders_removals = split.compares_keys = false;
     split.oversized.clear();
     objection.stops_migrate = split_has_recipe(migrations[index], schema, split);
     objection.problem += ", and the migration has no steps file";

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -74,6 +75,17 @@ struct Piece {
     Order order = Order::kBeforeAuthors;
   };
 
+  // What it does to one object, including those that its statement does not name. See schedule/removals.h.
+  struct Touch {
+    ObjectName object =
+        {};  // for messages; a constraint, column or key has ObjectKind::kNone, and a phrase as its name
+    bool takes_name = false;
+    bool frees_name = false;
+    bool destroys = false;
+    bool needs = false;  // the object must exist until the piece has run
+    bool binds = false;  // it adds a foreign key, which binds to the oldest key on these columns
+  };
+
   StepKind kind = StepKind::kTransaction;  // any other kind gets a file of its own
   Stage stage = Stage::kPreDeploy;
   std::size_t step = 0;
@@ -107,6 +119,9 @@ struct Piece {
   ObjectName replaces_key_of;            // it drops a unique index of this table, and the migration adds an equal key
   std::vector<std::size_t> uses_copies;  // the commands of the bridged renames whose new names it can use early
   std::size_t commit_group = 0;          // unless it is zero, the pieces that have it must commit together
+  std::map<std::string, Touch> touched;  // by a key that identifies the object
+  bool removes = false;                  // it removes an object or frees a name
+  bool follows_removals = false;         // something may depend on what it removes, or have had the name that it takes
   std::size_t round = 0;
 
   [[nodiscard]] const Action& subject() const { return analysis.actions.front(); }

@@ -14,6 +14,7 @@
 #include "migration/rewrite/choose/rewriter.h"
 #include "migration/rewrite/choose/safe_stages.h"
 #include "migration/rewrite/choose/spelling.h"
+#include "migration/rewrite/choose/stricter_keys.h"
 #include "migration/rewrite/choose/written_order.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/patterns/disabled_triggers.h"
@@ -25,6 +26,7 @@
 #include "migration/rewrite/schedule/late_triggers.h"
 #include "migration/rewrite/schedule/marked_stage.h"
 #include "migration/rewrite/schedule/opened_rows.h"
+#include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/schedule/renames_in_routines.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/rewrite/schedule/shared_commits.h"
@@ -184,6 +186,7 @@ class Splitter {
     Schema after = draft_.directory;
     draft_.classified =
         classify(draft_.effects, draft_.migration.up.no_transaction, draft_.options.stages.new_constraint, after);
+    postpone_stricter_keys(draft_);
     if (!draft_.options.unclear) use_context();
     keep_triggers_until_drops(draft_);
     if (draft_.options.writes_steps && !draft_.options.organize) take_safe_stages(draft_);
@@ -219,6 +222,7 @@ class Splitter {
     }
     std::ranges::move(place_routines_with_renames(draft_), std::back_inserter(notes_));
     SYZYGY_TRY(group_dependent_statements(draft_));
+    mark_removals(draft_);
     assign_stages(draft_.pieces, draft_.schema);
     if (draft_.options.has_new_recipes) rename_indexes_after_drops(draft_.pieces);
     group_index_renames(draft_);

@@ -74,6 +74,8 @@ struct SplitOptions {
   std::span<const GeneratedStep> written_steps = {};
   bool has_new_recipes = true;  // false: only those whose absence a released `migrate` refuses; see missing_steps.h
   bool keeps_authors_intent = true;  // see marked_stage.h and shared_commits.h; false: as in the steps of 0.6.0
+  bool orders_removals = true;       // see schedule/removals.h; false: as in the steps of 0.7.0
+  bool compares_keys = true;         // see choose/stricter_keys.h and recipes/add_key.cpp; false: likewise
   bool is_respelled = false;         // set by choose/spelling.h
   bool is_later_part = false;        // of a file with its own transactions, so `earlier` is not all that precedes it
   bool both = false;                 // --stage both without a line, until with_scoped_answers() has found its lines
@@ -125,7 +127,9 @@ struct SplitPart {
 struct SplitSource {
   std::string sql;
   Place place;
-  bool is_movable_key = false;  // the statement adds or removes a key, which an answer can do before the deployment
+  bool is_movable_key = false;    // the statement adds or removes a key, which an answer can do before the deployment
+  std::string drops_key_of = {};  // key_of() the table, if the statement drops a unique key
+  std::string adds_key_to = {};   // the same, if it adds one
 };
 
 struct SplitResult {

@@ -199,6 +199,7 @@ class Report {
     bool fails_on_any_row = false;   // an ignore comment would only move the failure to production
     bool deferred_by_split = false;  // so in a migration whose stage is unknown, it runs after the deployment
     std::optional<Citation> citation = {};
+    bool spares_written_steps = false;  // 0.7.0 may have written steps without asking this, and `check` accepts those
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

@@ -74,7 +74,10 @@ ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, co
 
 // What a DO block removes is forgotten, and what it creates is not recorded, since any of it may be skipped.
 void Attachments::apply(const std::string& statement, const Analysis& analysis, const Schema& schema) {
-  if (may_drop_anything(statement, analysis)) users_.clear();
+  if (may_drop_anything(statement, analysis)) {
+    users_.clear();
+    expressions_.clear();
+  }
   for (const Action* action : in_order(analysis)) forget(*action);
   const Action& first = analysis.actions.front();
   if (analysis.is_block || first.is<op::Write, op::Session>() || (first.is<op::Create>() && first.temporary)) return;
@@ -92,6 +95,7 @@ void Attachments::forget(const Action& action) {
   if (action.is<op::DropColumn, op::DropDefault, op::SetDefault>()) {
     std::erase_if(users_, [&](const ColumnUser& user) { return is_generated_column(user, action); });
     std::erase_if(numbered_, [&](const UsedColumn& column) { return column.is(action.object, action.part); });
+    std::erase_if(expressions_, [&](const ColumnUser& user) { return has_column(user, action.object, action.part); });
   }
   if (action.is<op::AlterPolicy>()) {  // the action does not say which
     std::erase_if(users_, [&](const ColumnUser& user) {
@@ -107,7 +111,11 @@ void Attachments::forget(const Action& action) {
 void Attachments::drop(const ObjectName& object) {
   if (object.name.empty()) return;
   const auto is_it = [&](const ObjectName& name) { return same_object(name, object); };
-  drop_users([&](const ColumnUser& user) { return is_it(user.table) || std::ranges::any_of(user.needs, is_it); });
+  const auto goes_along = [&](const ColumnUser& user) {
+    return is_it(user.table) || std::ranges::any_of(user.needs, is_it);
+  };
+  drop_users(goes_along);
+  std::erase_if(expressions_, goes_along);
   std::erase_if(numbered_, [&](const UsedColumn& column) { return is_it(column.table); });
   std::erase_if(published_, [&](const Published& one) {
     return is_it(one.table) || (object.kind == ObjectKind::kOther && one.publication == object.name);
@@ -131,12 +139,14 @@ void Attachments::rename_object(const Action& action) {
     if (!belongs_to_table(name.kind) && !name.name.empty() && same_object(name, action.object))
       name = {name.kind, after.schema, after.name};
   };
-  for (ColumnUser& user : users_) {
+  const auto follow_user = [&](ColumnUser& user) {
     if (is_subject_of(action, user)) user.object = {user.object.kind, after.schema, after.name};
     follow(user.table);
     std::ranges::for_each(user.needs, follow);
     std::ranges::for_each(user.columns, follow, &UsedColumn::table);
-  }
+  };
+  std::ranges::for_each(users_, follow_user);
+  std::ranges::for_each(expressions_, follow_user);
   for (Published& one : published_) {
     if (action.object.kind == ObjectKind::kOther && one.publication == action.object.name) one.publication = after.name;
     follow(one.table);
@@ -152,13 +162,16 @@ void Attachments::rename_column(const Action& action) {
     if (is_generated_column(user, action)) user.object.name = new_name_of(action);
     std::ranges::for_each(user.columns, follow);
   }
+  for (ColumnUser& user : expressions_) std::ranges::for_each(user.columns, follow);
   std::ranges::for_each(numbered_, follow);
 }
 
-// A view without a column of a table is kept too, because a CASCADE passes through it.
+// A view without a column of a table is kept too, because a CASCADE passes through it. A policy may only call a
+// function.
 void Attachments::add(ColumnUser user) {
   user_names_.insert(user.object.name);
-  if (!user.columns.empty() || is_relation(user.object.kind)) users_.push_back(std::move(user));
+  if (!user.columns.empty() || is_relation(user.object.kind) || user.object.kind == ObjectKind::kPolicy)
+    users_.push_back(std::move(user));
 }
 
 void Attachments::read(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
@@ -181,19 +194,43 @@ void Attachments::read(const JsonValue& node, const Analysis& analysis, const Sc
 void Attachments::read_columns(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
   const ObjectName& table = analysis.actions.front().object;
   node.walk([&](std::string_view key, const JsonValue& found) {
-    if (postgres::view(found, "subtype") == "AT_ColumnDefault" && calls_nextval(postgres::child(found, "def")))
-      numbered_.push_back({table, postgres::text(found, "name")});
+    if (postgres::view(found, "subtype") == "AT_ColumnDefault") {
+      const UsedColumn column{table, postgres::text(found, "name")};
+      if (calls_nextval(postgres::child(found, "def"))) numbered_.push_back(column);
+      read_expression(postgres::child(found, "def"), column, analysis, schema);
+    }
     if (key != "ColumnDef") return true;
     const std::string name = postgres::text(found, "colname");
     for (const JsonValue& item : postgres::list(found, "constraints")) {
       const JsonValue& value = postgres::child(item.front(), "raw_expr");
       const std::string_view type = postgres::view(item.front(), "contype");
       if (type == "CONSTR_DEFAULT" && calls_nextval(value)) numbered_.push_back({table, name});
+      if (type == "CONSTR_DEFAULT" || type == "CONSTR_GENERATED")
+        read_expression(value, {table, name}, analysis, schema);
       if (type == "CONSTR_GENERATED")
         add({kGeneratedKind, {ObjectKind::kNone, "", name}, table, used_columns(value, table, analysis, schema)});
     }
     return false;
   });
+}
+
+// Most defaults name only what is built in, and are not recorded.
+void Attachments::read_expression(const JsonValue& expression, UsedColumn column, const Analysis& analysis,
+                                  const Schema& schema) {
+  if (expression.empty()) return;
+  std::vector<ObjectName> needs;
+  expression.walk([&](std::string_view key, const JsonValue& found) {
+    if (key == "FuncCall")
+      needs.push_back(
+          resolved_in(analysis, postgres::qualified(postgres::list(found, "funcname"), ObjectKind::kFunction)));
+    if (key == "typeName")
+      needs.push_back(resolved_in(analysis, postgres::qualified(postgres::list(found, "names"), ObjectKind::kType)));
+    return true;
+  });
+  std::erase_if(needs, [&](const ObjectName& name) { return !schema.exists(name); });
+  if (needs.empty()) return;
+  ObjectName table = column.table;
+  expressions_.push_back({"expression", {}, std::move(table), {std::move(column)}, std::move(needs)});
 }
 
 // A publication with a column list sends no new column, but depends on those that it lists.
@@ -230,6 +267,22 @@ std::vector<ColumnUser> Attachments::users_of(const ObjectName& table, const std
   std::ranges::copy_if(users_, std::back_inserter(found),
                        [&](const ColumnUser& user) { return has_column(user, table, column); });
   return found;
+}
+
+std::vector<ObjectName> Attachments::released_by(const Action& removal) const {
+  std::vector<ObjectName> released;
+  const auto goes_with_table = [&](const ColumnUser& user) {
+    return removal.is<op::Drop>() && !user.table.name.empty() && same_object(user.table, removal.object);
+  };
+  for (const ColumnUser& user : users_) {
+    if (goes_with_table(user) || (removal.is<op::Drop>() && is_subject_of(removal, user)))
+      std::ranges::copy(user.needs, std::back_inserter(released));
+  }
+  for (const ColumnUser& user : expressions_) {
+    if (goes_with_table(user) || has_column(user, removal.object, removal.part))
+      std::ranges::copy(user.needs, std::back_inserter(released));
+  }
+  return released;
 }
 
 std::string Attachments::publication_of(const ObjectName& table) const {

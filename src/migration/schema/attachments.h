@@ -31,6 +31,9 @@ class Attachments {
   void apply(const std::string& statement, const Analysis& analysis, const Schema& schema);
 
   [[nodiscard]] std::vector<ColumnUser> users_of(const ObjectName& table, const std::string& column) const;
+  // The functions, types and relations that stop being used if the action removes its object, as far as views,
+  // policies, rules, routines, defaults and generated columns use them.
+  [[nodiscard]] std::vector<ObjectName> released_by(const Action& removal) const;
   // A publication that would send a new column of the table to its subscribers; empty if there is none.
   [[nodiscard]] std::string publication_of(const ObjectName& table) const;
   // Whether the column's default is nextval().
@@ -49,11 +52,13 @@ class Attachments {
   void rename_column(const Action& action);
   void read(const JsonValue& node, const Analysis& analysis, const Schema& schema);
   void read_columns(const JsonValue& node, const Analysis& analysis, const Schema& schema);
+  void read_expression(const JsonValue& expression, UsedColumn column, const Analysis& analysis, const Schema& schema);
   void read_publication(const JsonValue& node, const Analysis& analysis, const Schema& schema);
   void add(ColumnUser user);
 
   std::vector<ColumnUser> users_;
-  std::set<std::string> user_names_;  // every name that one of users_ has had, so that a new name needs no search
+  std::set<std::string> user_names_;     // every name that one of users_ has had, so that a new name needs no search
+  std::vector<ColumnUser> expressions_;  // defaults and generation expressions that name an object; each has one column
   std::vector<Published> published_;
   std::vector<UsedColumn> numbered_;
 };

@@ -387,7 +387,8 @@ void Schema::drop(const ObjectName& object) {
                           .kind = ConstraintKind::kUnique,
                           .columns = index->second.columns,
                           .null_passes = index->second.null_passes,
-                          .check = index->second.check},
+                          .check = index->second.check,
+                          .definition = {.body = index->second.body}},
                          migration_);
     }
     indexes_.erase(key);

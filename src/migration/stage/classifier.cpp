@@ -9,6 +9,7 @@
 
 #include "base/escaping.h"
 #include "migration/schema/types.h"
+#include "migration/schema/unique_keys.h"
 #include "migration/sql/analysis/sqlite_replay.h"
 #include "migration/sql/postgres/conditions.h"
 #include "migration/sql/visit.h"
@@ -170,6 +171,7 @@ class Classifier {
       classified.given_back = lookahead_.grants_again(action, schema_.privileges()) || is_superseded(action);
       classified.changes_rows = verdict == Verdict::kAmbiguous && changes_only_rows(action);
       classified.restricts = restricts(action, verdict);
+      classified.may_be_stricter = may_be_stricter(action);
     }
     if (classified.recreated) note_recreated_view(action, classified);
     if (witness_) witness_(action, action, statement_, classified);
@@ -214,6 +216,17 @@ class Classifier {
     if (!index && !action.is<op::AddConstraint>()) return false;
     return verdict == Verdict::kPostDeploy ||
            (verdict == Verdict::kPreDeploy && new_constraint_ == Stage::kPreDeploy && !old_code_keeps(action));
+  }
+
+  [[nodiscard]] bool may_be_stricter(const Action& action) const {
+    const std::optional<KnownIndex> key = key_added_by(action);
+    if (!key || !key->body || !old_code_keeps(action) || old_code_leaves_alone(action, action.get<op::Constraint>()))
+      return false;
+    return std::ranges::none_of(schema_.lived_with(key->table, action.part, key->columns),
+                                [&](const KnownConstraint* old) {
+                                  return old->kind == ConstraintKind::kUnique &&
+                                         compare_keys(index_of_key(key->table, *old), *key).rejects_its_duplicates;
+                                });
   }
 
   // Records the new columns that must stay NULL for old code to satisfy the constraint.
@@ -527,26 +540,31 @@ class Classifier {
 
   // --- constraints
 
-  // Whether old code satisfies the constraint: because it omits the new columns, or already obeyed one at least as
-  // strict.
-  [[nodiscard]] bool old_code_keeps(const Action& action) const {
-    if (!action.is<op::Constraint>()) return false;  // a constraint trigger
+  // Whether old code satisfies the constraint because it omits the new columns.
+  [[nodiscard]] bool old_code_leaves_alone(const Action& action, const op::Constraint& its) const {
     const ObjectName& table = action.table();
-    const auto* const added = action.as<op::AddConstraint>();
-    op::Constraint its = action.get<op::Constraint>();
-    if (const KnownIndex* index = schema_.index_taken_by(action)) {
-      its.columns = index->columns;
-      its.null_passes = index->null_passes && its.kind != ConstraintKind::kPrimaryKey;
-    }
     const auto is_null = [&](const std::string& column) { return schema_.starts_null(table, column); };
     if (holds_for_old_code(its, is_null)) return true;
     // Existing rows have the same values in the new columns as old code's rows will, and the server checks them.
     const auto has_default = [&](const std::string& column) {
       return schema_.use_of_column(table, column) == Use::kNew && schema_.column(table, column)->constant_default;
     };
-    const bool proved = its.kind == ConstraintKind::kCheck && !added->not_valid && !its.columns.empty() &&
-                        std::ranges::all_of(its.columns, has_default);
-    if ((proved || std::ranges::any_of(its.spared_by, is_null)) && !filled_.contains(key_of(table))) return true;
+    const bool proved = its.kind == ConstraintKind::kCheck && !action.get<op::AddConstraint>().not_valid &&
+                        !its.columns.empty() && std::ranges::all_of(its.columns, has_default);
+    return (proved || std::ranges::any_of(its.spared_by, is_null)) && !filled_.contains(key_of(table));
+  }
+
+  // The same, or because it already obeyed one at least as strict. Any two expressions of unique keys count as equal
+  // here; see ClassifiedAction::may_be_stricter.
+  [[nodiscard]] bool old_code_keeps(const Action& action) const {
+    if (!action.is<op::Constraint>()) return false;  // a constraint trigger
+    const ObjectName& table = action.table();
+    op::Constraint its = action.get<op::Constraint>();
+    if (const KnownIndex* index = schema_.index_taken_by(action)) {
+      its.columns = index->columns;
+      its.null_passes = index->null_passes && its.kind != ConstraintKind::kPrimaryKey;
+    }
+    if (old_code_leaves_alone(action, its)) return true;
     return std::ranges::any_of(schema_.lived_with(table, action.part, its.columns), [&](const KnownConstraint* old) {
       if (old->kind != its.kind) return false;
       switch (its.kind) {

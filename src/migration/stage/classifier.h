@@ -44,6 +44,9 @@ struct ClassifiedAction {
   bool prepared = false;      // a restriction that follows its cleanup; only read_in_context() sets it
   // Of a view that its transaction has dropped, if nothing else was lost with it.
   std::optional<ViewChange> view_change = {};
+  // A unique key that old code is said to satisfy, although the key that it has obeyed has other expressions. The
+  // verdict must stay, because the stages of existing files rest on it, so `split` and `check` read this instead.
+  bool may_be_stricter = false;
 };
 
 struct ClassifiedStatement {

@@ -1,6 +1,8 @@
 """Where split puts the drop and the renames of an index among the other statements of a file."""
 
-from ..support.steps import INDEX, STEPS, USERS, StepsTest
+from pathlib import Path
+
+from ..support.steps import INDEX, SOURCE, STEPS, USERS, StepsTest
 
 INDEXES = "SELECT indexname, indexdef ~ 'visits, id' FROM pg_indexes WHERE tablename = 'users' AND indexname <> 'users_pkey' ORDER BY 1"
 
@@ -13,6 +15,19 @@ class IndexOrder(StepsTest):
                 self.ends(0, self.split(project, "DROP INDEX by_name;\nALTER TABLE users DROP COLUMN age;\n"))
                 self.ends(0, self.deploy(project))
                 self.assertEqual(project.sql(INDEXES), [])
+
+    def test_steps_of_0_7_0_keep_their_order_of_drops_until_they_are_deleted(self):
+        project = self.started(base=USERS + INDEX)
+        change = "DROP INDEX users_visits;\nALTER TABLE users DROP COLUMN age;\n"
+        released = (Path(__file__).parents[1] / "fixtures" / "reordered_drops.steps").read_text()
+        (project.root / SOURCE).write_text(change)
+        (project.root / STEPS).write_text(released)
+        self.ends(0, project.run("check", "--strict"))
+        self.split(project, change)
+        self.assertEqual((project.root / STEPS).read_text(), released)
+        (project.root / STEPS).unlink()
+        self.split(project, change)
+        self.assertRegex((project.root / STEPS).read_text(), r"(?s)DROP INDEX CONCURRENTLY.*DROP COLUMN")
 
     def test_an_index_passes_on_its_name_in_one_transaction(self):
         project = self.started(base=USERS + INDEX)

@@ -99,6 +99,17 @@ bool belongs_to_late_trigger(const Context& context) {
   return false;
 }
 
+// A new table is pre-deploy, but a copy into it sees all of old code's writes only after the deployment. Steps that
+// copy early may have run.
+bool is_copy_wanted_late(const Context& context) {
+  const Action& copy = context.analysis.actions.front();
+  const auto copies_early = [&](const GeneratedStep& step) {
+    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(context.statement);
+  };
+  return copy.is<op::Insert>() && reads_rows(copy) && context.options.answers.contains(context.line()) &&
+         context.answer == Stage::kPostDeploy && std::ranges::none_of(context.options.written_steps, copies_early);
+}
+
 // The piece of a statement that no recipe changes.
 Result<Piece> whole_statement(const Context& context, const ClassifiedStatement& classified) {
   const Action& first = context.analysis.actions.front();
@@ -120,7 +131,9 @@ Result<Piece> whole_statement(const Context& context, const ClassifiedStatement&
   } else if (first.is<op::Insert>() && classified.actions.front().use == Use::kInUse) {
     same.stage = context.unclear.value_or(same.stage);  // with the other changes to rows
   }
-  if (!context.options.organize && belongs_to_late_trigger(context)) {
+  const bool is_late_copy =
+      same.stage == Stage::kPreDeploy && verdict == Verdict::kPreDeploy && is_copy_wanted_late(context);
+  if (!context.options.organize && (is_late_copy || belongs_to_late_trigger(context))) {
     same.stage = Stage::kPostDeploy;
     same.staging = Piece::Staging::kMarked;
   }

@@ -7,6 +7,8 @@
 
 #include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rewrite/questions/replaced_keys.h"
+#include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/sql/deparse.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
@@ -38,6 +40,15 @@ const Action* index_built_on(const ObjectName& table, const Restated& one) {
   return create != nullptr && create->is<op::CreateIndex>() && same_object(create->on, table) ? create : nullptr;
 }
 
+// Whether the statement drops a function or type that the index names, or an extension, which it need not name.
+bool drops_what_it_uses(const SplitDraft& draft, const Dependent& index, const Restated& one) {
+  return draft.options.orders_removals && std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
+           if (!action.is<op::Drop>() || is_relation(action.object.kind)) return false;
+           const auto is_dropped = [&](const ObjectName& used) { return same_object(used, action.object); };
+           return drops(action, ObjectKind::kExtension) || std::ranges::any_of(objects_named_by(index), is_dropped);
+         });
+}
+
 // Whether the statement may work only without the old index, or takes that away with a column.
 bool needs_absence(const Dependent& old, const Restated& one) {
   return std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
@@ -47,10 +58,15 @@ bool needs_absence(const Dependent& old, const Restated& one) {
   });
 }
 
-bool may_serve_foreign_key(const Schema& schema, const Dependent& index) {
+// A foreign key that one of the `earlier` statements drops does not count.
+bool may_serve_foreign_key(const Schema& schema, const Dependent& index, std::span<const Restated> earlier) {
   if (!index.is_unique() || index.columns.empty()) return false;
   return std::ranges::any_of(schema.dependents_of(index.table, index.columns.front()), [&](const Dependent& one) {
-    return same_object(one.other, index.table) && std::ranges::is_permutation(one.referenced, index.key);
+    const auto drops_it = [&](const Action& action) {
+      return action.is<op::DropConstraint>() && one.is_called(action.object, action.part);
+    };
+    return same_object(one.other, index.table) && std::ranges::is_permutation(one.referenced, index.key) &&
+           !any_action(earlier, drops_it);
   });
 }
 
@@ -164,16 +180,24 @@ Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old,
   if (!was || (is && reject_same_rows(*was, *is)) ||
       draft.options.stage_for(drop.statement.place.line) == Stage::kPostDeploy)
     return {};
-  return refusal_at(Dialect::kPostgres, draft.migration.up.path, drop.statement,
-                    {"SPLIT_STAGE_NEEDED",
-                     "replaces unique index " + old.name + ", which stays until after the deployment",
-                     "Does new code write only rows of " + describe(old.table) +
-                         " that the old index allows, and use ON CONFLICT only with the old key?",
-                     {stage_fix("if new code works with the old key, enforce that key until old code has stopped",
-                                Stage::kPostDeploy),
-                      stage_fix("if new code needs the new key, ship the index without that code, and deploy that code "
-                                "once the index is replaced",
-                                Stage::kPostDeploy)}});
+  const std::size_t line = drop.statement.place.line;
+  const std::size_t new_line = create.statement.place.line;
+  Fix late = stage_fix("if new code works with the old key alone, replace the key once old code has stopped",
+                       Stage::kPostDeploy);
+  if (is && new_line != line) late.code = fmt::format("--stage {}=post_deploy --stage {}=post_deploy", line, new_line);
+  std::vector<Fix> fixes{std::move(late)};
+  if (is) {
+    fixes.insert(fixes.begin(), keep_both_keys_fix(line, new_line));
+    fixes.push_back(postpone_duplicates_fix());
+  } else {
+    fixes.push_back(edit_fix("if new code writes duplicates, replace the index in an earlier release than that code"));
+  }
+  return refusal_at(
+      Dialect::kPostgres, draft.migration.up.path, drop.statement,
+      {"SPLIT_STAGE_NEEDED", "replaces unique index " + old.name + ", which stays until after the deployment",
+       "Which key of " + describe(old.table) +
+           " does new code need for ON CONFLICT, and do its rows satisfy the old one?",
+       std::move(fixes)});
 }
 
 // Whether a statement below the new index may work only after the swap. A foreign key would bind to the old index.
@@ -233,18 +257,28 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
     report.decline(*drop, std::move(why));
     return false;
   };
-  const auto user = std::find_if(drop + 1, create, [&](const Restated& one) { return needs_absence(old, one); });
+  const auto user = std::find_if(drop + 1, create, [&](const Restated& one) {
+    return needs_absence(old, one) || drops_what_it_uses(draft, old, one);
+  });
   const bool has_rename = any_action(statements, [](const Action& action) { return action.is<op::RenameColumn>(); });
-  if (user != create && !has_rename && is_recreated_needlessly(draft.schema, old, {drop, create + 1})) {
+  const bool loses_input =
+      std::any_of(drop, create, [&](const Restated& one) { return drops_what_it_uses(draft, old, one); });
+  if (user != create && !has_rename && !loses_input && is_recreated_needlessly(draft.schema, old, {drop, create + 1})) {
     report.decisions.push_back("index " + old.name + " is kept, because its definition does not change");
     statements.erase(create);
     statements.erase(drop);
     return true;
   }
   if (user != create) return decline(line_of(*user) + " may need the old one to be gone");
-  if (may_serve_foreign_key(draft.schema, old)) return decline("a foreign key uses the old one");
+  const auto earlier = std::span(statements).first(draft.options.orders_removals ? position : 0);
+  if (may_serve_foreign_key(draft.schema, old, earlier)) return decline("a foreign key uses the old one");
   const auto aside = built_aside(draft, old, *create, made_name({"syzygy_new", old.name}));
   if (!aside) return decline("it cannot be built under another name");
+  // Both new versions would be built before the deployment, under one temporary name.
+  const auto builds_aside = [&](const Action& action) {
+    return action.is<op::CreateIndex>() && action.object.name == aside->name;
+  };
+  if (any_action(statements, builds_aside)) return decline("the file replaces it twice");
   SYZYGY_TRY(ask_about_uniqueness(draft, old, *drop, *create));
   Restated swap =
       after_everything(draft, *drop, swap_sql(draft, old, *aside),
@@ -254,7 +288,7 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
   change_text(draft, *create, aside->index);
   *drop = std::move(swap);
   std::rotate(drop, drop + 1, std::find_if(create + 1, statements.end(), [&](const Restated& one) {
-                return needs_swap(old, *create, one);
+                return needs_swap(old, *create, one) || drops_what_it_uses(draft, old, one);
               }));
   report.decisions.push_back("index " + old.name + " stays until its new version is swapped in, after the deployment");
   return true;

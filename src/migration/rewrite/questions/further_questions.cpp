@@ -6,22 +6,31 @@
 #include <map>
 #include <optional>
 #include <ranges>
+#include <sstream>
 #include <utility>
+
+#include "migration/rewrite/questions/stage_answers.h"
 
 namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kQuestionsMax = 16;  // any further ones are reported by a later run
 
-std::optional<LineAnswer> stage_of(const Fix& fix) {
-  if (fix.kind != Fix::Kind::kSplit || !fix.code.contains("--stage ")) return std::nullopt;
-  return LineAnswer{.stage = fix.code.ends_with("post_deploy") ? Stage::kPostDeploy : Stage::kPreDeploy,
-                    .both = fix.code.ends_with("both")};
+bool gives_stage(const Fix& fix) { return fix.kind == Fix::Kind::kSplit && fix.code.contains("--stage "); }
+
+// By line. A fix can answer for several lines; `line` is that of its question.
+std::map<std::size_t, LineAnswer> answers_of(const Fix& fix, std::size_t line) {
+  std::vector<std::string> values;
+  std::istringstream words(fix.code);
+  for (std::string word; words >> word;) {
+    if (word == "--stage" && words >> word)
+      values.push_back(word.contains('=') ? word : std::to_string(line) + "=" + word);
+  }
+  SplitOptions answered;
+  return read_answers(values, answered) ? answered.answers : std::map<std::size_t, LineAnswer>{};
 }
 
-bool asks_for_stage(const Diagnostic& question) {
-  return std::ranges::any_of(question.fixes, [](const Fix& fix) { return stage_of(fix).has_value(); });
-}
+bool asks_for_stage(const Diagnostic& question) { return std::ranges::any_of(question.fixes, gives_stage); }
 
 bool is_question(const Error& refusal) {
   return refusal.reason.ends_with("_NEEDED") || refusal.metadata.contains("flag");
@@ -29,9 +38,9 @@ bool is_question(const Error& refusal) {
 
 enum class Prospect : std::uint8_t { kRefusedHere, kBreaksElsewhere, kUnknown, kShips };
 
-Prospect prospect_of(LineAnswer answer, const Diagnostic& question, SplitOptions options, const SplitAttempt& attempt) {
+Prospect prospect_of(const Fix& fix, const Diagnostic& question, SplitOptions options, const SplitAttempt& attempt) {
   const std::size_t line = question.place.value_or(Place{}).line;
-  options.answers[line] = answer;
+  for (const auto& [answered, answer] : answers_of(fix, line)) options.answers[answered] = answer;
   const auto next = attempt(options);
   if (!next) {
     const bool is_dead_end = !is_question(next.error()) || diagnostic_of(next.error()).problem == question.problem;
@@ -47,7 +56,7 @@ bool assume_stage(Diagnostic& question, SplitOptions& options, const SplitAttemp
   const std::size_t line = question.place.value_or(Place{}).line;
   std::map<std::string, Prospect> prospects;  // by Fix::code
   for (const Fix& fix : question.fixes) {
-    if (const auto stage = stage_of(fix)) prospects[fix.code] = prospect_of(*stage, question, options, attempt);
+    if (gives_stage(fix)) prospects[fix.code] = prospect_of(fix, question, options, attempt);
   }
   const bool one_ships = std::ranges::count(prospects | std::views::values, Prospect::kShips) > 0;
   Diagnostic pruned = question;
@@ -58,16 +67,15 @@ bool assume_stage(Diagnostic& question, SplitOptions& options, const SplitAttemp
   });
   if (!asks_for_stage(pruned)) return false;
   question = std::move(pruned);
-  for (const Fix& fix : question.fixes) {
-    if (const auto stage = stage_of(fix)) return options.answers.try_emplace(line, *stage).second;
-  }
-  return false;
+  if (options.answers.contains(line)) return false;
+  options.answers.merge(answers_of(*std::ranges::find_if(question.fixes, gives_stage), line));
+  return options.answers.contains(line);
 }
 
 // Without a line, --stage would answer the other questions too.
 void name_line(Diagnostic& question) {
   for (Fix& fix : question.fixes) {
-    if (stage_of(fix) && question.place && !fix.code.contains('='))
+    if (gives_stage(fix) && question.place && !fix.code.contains('='))
       fix.code.insert(fix.code.rfind(' ') + 1, std::to_string(question.place->line) + "=");
   }
 }

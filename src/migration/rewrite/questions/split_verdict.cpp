@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "migration/rewrite/questions/refusal.h"
+#include "migration/rewrite/questions/replaced_keys.h"
 #include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/linter/ignore.h"
@@ -24,17 +25,17 @@ class StatementOrigins {
   StatementOrigins(Dialect dialect, const Migration& original, std::span<const SplitSource> sources,
                    std::span<const Migration> directory)
       : dialect_(dialect), directory_(directory), unknown_{"", {original.up.first_line, 1}} {
-    const auto add = [&](const Statement& statement, Place place, bool is_movable_key) {
-      by_text_.try_emplace(statement.text, SplitSource{"", place, is_movable_key});
-      by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax),
-                              SplitSource{"", place, is_movable_key});
+    const auto add = [&](const Statement& statement, const SplitSource& source) {
+      const SplitSource origin{"", source.place, source.is_movable_key, source.drops_key_of, source.adds_key_to};
+      by_text_.try_emplace(statement.text, origin);
+      by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax), origin);
     };
     for (const SplitSource& source : sources) {
       for (const Statement& one : split_statements(dialect, source.sql, "").value_or(std::vector<Statement>{}))
-        add(one, source.place, source.is_movable_key);
+        add(one, source);
     }
     for (const Statement& one : statements_of(dialect, original.up).value_or(std::vector<Statement>{}))
-      add(one, one.place, false);
+      add(one, {"", one.place});
   }
 
   [[nodiscard]] const SplitSource& of(const Objection& objection) const {
@@ -137,8 +138,16 @@ Objection about_original(Objection objection, const Migration& original, const S
       objection.alternative =
           edit_fix("let the file's trigger set the column, or create that trigger in an earlier migration");
     }
-    objection.fixes = fixes_for_question(objection, source, answer,
-                                         "--stage " + (by_line ? std::to_string(source.place.line) + "=" : ""));
+    const std::string flag = "--stage " + (by_line ? std::to_string(source.place.line) + "=" : "");
+    objection.fixes = fixes_for_question(objection, source, answer, flag);
+    // CREATE TABLE AS cannot wait, because new code needs the table.
+    const bool inserts = !written.empty() && begins_with(options.dialect, written.back().text, {"INSERT"});
+    if (objection.rule == kStaleCopy.id && inserts && !answer) {
+      objection.fixes.front() =
+          with_condition(kStaleCopy.ruling.if_no, edit_fix("keep the copy current with a trigger"));
+      objection.fixes.push_back(split_fix(
+          "if new code works while the copy is still missing, copy once old code has stopped", flag + "post_deploy"));
+    }
     state_late_effects(options.dialect, written, objection.fixes);
     if (answer && answer != objection.stage) {
       objection.notes.push_back("The statement stays " + std::string(to_string(objection.stage)) +
@@ -150,6 +159,25 @@ Objection about_original(Objection objection, const Migration& original, const S
   if (auto ignore = way_to_overrule(objection)) objection.fixes.push_back(std::move(*ignore));
   if (objection.split_has_recipe) objection.notes.emplace_back("Split has no recipe for this form.");
   return objection;
+}
+
+// The rule about a late drop knows only the old key, and would advise dropping it under the running release.
+// `questions` are those of SplitVerdict. Returns whether the first fix also answers the question about the new key.
+bool advise_on_replaced_key(Objection& refusal, const SplitSource& drop, std::span<const SplitSource> sources,
+                            const std::map<std::size_t, Stage>& questions) {
+  if (refusal.rule != kLateUniqueDrop.id || drop.drops_key_of.empty()) return false;
+  const auto adds_key = [&](const SplitSource& source) { return source.adds_key_to == drop.drops_key_of; };
+  const auto is_late = [&](const SplitSource& source) {
+    return adds_key(source) && questions.contains(source.place.line);
+  };
+  const auto late = std::ranges::find_if(sources, is_late);
+  if (late != sources.end() ? !late->is_movable_key : std::ranges::none_of(sources, adds_key)) return false;
+  // If the new key is early already, accepting the late drop keeps both.
+  Fix accept = std::move(refusal.fixes.back());
+  refusal.fixes = {std::move(accept), postpone_duplicates_fix()};
+  if (late == sources.end()) return false;
+  refusal.fixes.insert(refusal.fixes.begin(), keep_both_keys_fix(drop.place.line, late->place.line));
+  return true;
 }
 
 // For an objection to a block, whose text has changed since it was a piece.
@@ -262,7 +290,8 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
                               .severities = project.severities,
                               .released_with = project.released_with,
                               .orm = options.orm,
-                              .checkpoints = project.checkpoints};
+                              .checkpoints = project.checkpoints,
+                              .has_new_steps = true};
   std::vector<Objection> objections = judge_release(directory, pending, judged).objections;
   std::erase_if(objections, [&](const Objection& one) { return !files.contains(directory[one.migration].up.path); });
   const StatementOrigins origins(options.dialect, original, objections.empty() ? sources.first(0) : sources, directory);
@@ -282,10 +311,13 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
       continue;
     }
     Objection refusal = about_original(objection, original, origins.of(objection), options, by_line);
+    const bool answers_both = advise_on_replaced_key(refusal, origins.of(objection), sources, verdict.questions);
     // The comment that answers it has an effect only above the right statement.
     if (objection.comes_first() && origins.is_unknown(objection))
       locate_in_original(options.dialect, original, directory[objection.migration], objection.place, refusal);
-    verdict.refusals.push_back(diagnostic_of(refusal));
+    std::vector<Diagnostic>& refusals = verdict.refusals;
+    refusals.insert(answers_both ? std::ranges::find(refusals, kLateUnique.id, &Diagnostic::rule) : refusals.end(),
+                    diagnostic_of(refusal));
     verdict.only_asks = verdict.only_asks && objection.answered_by_stage;
   }
   return verdict;

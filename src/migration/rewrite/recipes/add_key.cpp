@@ -34,8 +34,16 @@ $syzygy$)",
                      as_sql_text(context.table_of(key)), context.table_of(key), sql_name(name));
 }
 
+// The constraint may have to wait for the drop of the one that it replaces, but ON CONFLICT needs only its index. The
+// author asks for that with the statement's own answer.
+bool is_index_wanted_early(const Context& context, const ClassifiedAction& classified) {
+  const auto answer = context.options.answers.find(context.line());
+  return context.options.compares_keys && !classified.prepared && answer != context.options.answers.end() &&
+         answer->second.settles_keys && context.answer == Stage::kPreDeploy;
+}
+
 // A concurrent index, and the constraint that takes it.
-Replacement add_key(const Context& context, const Action& action, Stage stage) {
+Replacement add_key(const Context& context, const Action& action, Stage stage, bool has_early_index) {
   if (context.is_partitioned(action.object)) {
     context.note(
         "an index on a partitioned table cannot be built CONCURRENTLY, so the constraint is unchanged "
@@ -56,7 +64,8 @@ Replacement add_key(const Context& context, const Action& action, Stage stage) {
         "constraint is unchanged and its index build blocks writes; apply it when traffic is low");
     return std::nullopt;
   }
-  Pieces pieces{key_index_piece(context, stage, 0, action, *apart), principal_piece(stage, 1, apart->constraint)};
+  Pieces pieces{key_index_piece(context, has_early_index ? Stage::kPreDeploy : stage, 0, action, *apart),
+                principal_piece(stage, 1, apart->constraint)};
   if (replaces) {
     pieces.front().rank = Piece::Rank::kScaffolding;
     pieces.back().text += keep_replica_identity(context, action, name);
@@ -74,10 +83,11 @@ Replacement add_primary_key(const Context& context, const Action& action, const 
     return column != nullptr && column->not_null;
   };
   const KnownConstraint* replaced = context.initial.primary_key_of(action.object);
-  const bool waits = replaced != nullptr || !std::ranges::all_of(columns_of(action), [&](const std::string& name) {
-                       return is_not_null(context.initial, name);
-                     });
-  auto key = add_key(context, action, waits ? Stage::kPostDeploy : stage_of_unique(context, classified));
+  const bool has_required_columns = std::ranges::all_of(
+      columns_of(action), [&](const std::string& name) { return is_not_null(context.initial, name); });
+  const bool waits = replaced != nullptr || !has_required_columns;
+  auto key = add_key(context, action, waits ? Stage::kPostDeploy : stage_of_unique(context, classified),
+                     has_required_columns && is_index_wanted_early(context, classified));
   if (!key || (!*key && replaced == nullptr)) return key;
   Pieces pieces;
   const bool uses_index = key->has_value();
@@ -113,7 +123,7 @@ bool adds_key_with_index(const Context& context, const Action& action, const Cla
 Replacement add_unique_or_primary_key(const Context& context, const Action& action,
                                       const ClassifiedAction& classified) {
   if (constraint_kind(action) == ConstraintKind::kPrimaryKey) return add_primary_key(context, action, classified);
-  return add_key(context, action, stage_of_unique(context, classified));
+  return add_key(context, action, stage_of_unique(context, classified), is_index_wanted_early(context, classified));
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "migration/plan/privilege_changes.h"
 #include "migration/rewrite/schedule/bridged_tables.h"
 #include "migration/rewrite/schedule/opened_rows.h"
+#include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/rules/fails_release/broad_cleanup.h"
 #include "migration/sql/analysis/readers.h"
@@ -19,11 +20,12 @@ namespace {
 
 constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
 
-std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from,
-                              const std::string& harm) {
+std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from, const std::string& harm,
+                              std::vector<Fix> fixes = {}) {
+  fixes.push_back(unsplit_fix());
   return draft.refuse(statement, "SPLIT_REFUSED",
                       "this statement would end up in a different migration than " + draft.line(from) + ", and " + harm,
-                      {unsplit_fix()});
+                      std::move(fixes));
 }
 
 Result<void> check_later_access(const SplitDraft& draft) {
@@ -167,8 +169,12 @@ Result<void> check_recreated(const SplitDraft& draft) {
       const std::string what(gone.is<op::DropConstraint>() ? "constraint"
                              : gone.cascade                ? "dropped objects"
                                                            : to_string(gone.object.kind));
+      std::vector<Fix> fixes;
+      if (gone.is<op::DropConstraint>())
+        fixes.push_back(
+            model_fix("if the table may lack the constraint between two steps, give the new one another name"));
       return parted(draft, draft.pieces[*again].statement, piece.statement,
-                    "the " + what + " would be missing in between");
+                    "the " + what + " would be missing in between", std::move(fixes));
     }
   }
   return {};
@@ -385,7 +391,7 @@ Result<void> check_isolation(const SplitDraft& draft) {
 }
 
 Result<void> check_stages(const SplitDraft& draft) {
-  return first_refusal(draft, {check_order, check_types, check_cleanups});
+  return first_refusal(draft, {check_order, check_ties, check_types, check_cleanups});
 }
 
 Result<void> check_files(const SplitDraft& draft) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/text/keywords.h"
@@ -203,7 +204,7 @@ class MarkerHold {
     const Piece& late = marker_ == Stage::kPostDeploy ? held : piece;
     const Piece& early = marker_ == Stage::kPostDeploy ? piece : held;
     return late.command < early.command && !late.is(Piece::Role::kRepeats) &&
-           !why_not_after(late, early, draft_.schema).empty();
+           (tie_between(late, early) || !why_not_after(late, early, draft_.schema).empty());
   }
 
   // Returns whether any piece has moved.

@@ -1,9 +1,23 @@
+// The principle: the steps run the pieces in the order of the file, and two pieces change places only if neither can
+// notice the other. The predicates below fall into five groups:
+//
+// 1. Conflicts say that the order of two pieces matters. Footprints show most of them, and removals.h what a removal
+//    does not name. Within a stage a false conflict costs at most a step, so a doubt counts as one.
+// 2. Exceptions prove a conflict of footprints harmless. Between the stages a conflict is a refusal, so only
+//    why_not_after() uses them, and there a doubt does not count.
+// 3. Stages: a piece without a stage of its own goes where its conflicts require.
+// 4. Rounds: within a stage, a piece runs as early as its conflicts allow. It runs later only to keep the previous
+//    release working, or to commit with another piece, and then takes along everything that depends on it.
+// 5. Repeats: what a statement that runs in both stages must still find after the deployment.
+//
+// draft_checks.h refuses a result in which a conflict has lost its order.
 #include "migration/rewrite/schedule/schedule.h"
 
 #include <algorithm>
 #include <optional>
 #include <span>
 
+#include "migration/rewrite/schedule/removals.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
 #include "migration/sql/text/keywords.h"
@@ -11,8 +25,23 @@
 namespace syzygy::migration {
 namespace {
 
+// ---- 1. Conflicts
+
 bool must_precede(const Piece& earlier, const Piece& later) {
   return !why_in_order(earlier.footprint, later.footprint).empty();
+}
+
+// The schema may not know every dependent, so a removal that can have some follows all earlier removals. A delayed drop
+// must stay next to its replacement, so it holds back only what it is tied to, unless nothing is known of its object.
+bool may_need_removal(const Piece& earlier, const Piece& later) {
+  if (!earlier.removes || !later.follows_removals) return false;
+  return !earlier.delayed() ||
+         std::ranges::none_of(earlier.touched, [](const auto& entry) { return entry.second.needs; });
+}
+
+// Within a stage.
+bool stays_before(const Piece& earlier, const Piece& later) {
+  return may_need_removal(earlier, later) || tie_between(earlier, later) || must_precede(earlier, later);
 }
 
 // COMMENT, ALTER CONSTRAINT, SET STORAGE and the like do not say which part of a table they need, so they follow
@@ -43,6 +72,110 @@ bool changes_rows(const Piece& piece) {
 
 bool is_key(const Action& action) {
   return constraint_kind(action) == ConstraintKind::kUnique || constraint_kind(action) == ConstraintKind::kPrimaryKey;
+}
+
+// A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
+bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
+  const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
+  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
+    return references(action) || std::ranges::any_of(parts_of(action), references);
+  });
+}
+
+void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
+  for (Piece& drop : pieces) {
+    const Action& dropped = drop.analysis.actions.front();
+    const KnownIndex* index = dropped.is<op::Drop>() ? before.index(dropped.object) : nullptr;
+    if (index == nullptr || !index->unique) continue;
+    const auto replaces = [&](const Action& action) {
+      return is_key(action) && same_object(action.table(), index->table) &&
+             std::ranges::is_permutation(columns_of(action), index->columns);
+    };
+    for (const Piece& piece : pieces) {
+      if (std::ranges::any_of(piece.analysis.actions, replaces)) drop.replaces_key_of = index->table;
+    }
+  }
+}
+
+// Whether the action removes something that code can only use by naming it.
+bool removes_name(const Action& action) {
+  const ObjectKind kind = action.object.kind;
+  return action.is<op::DropColumn>() || (action.is<op::Drop>() && is_relation(kind) && kind != ObjectKind::kIndex);
+}
+
+// The DROP of a table, column or policy does not name the types, sequences and functions that it uses. Piece::removes
+// covers most of this, but the steps of 0.7.0 have only this order.
+bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
+  const auto drops_what_columns_use = [](const Action& action) {
+    return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
+           drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
+  };
+  return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
+         (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));
+}
+
+// An index of a partitioned table adopts the matching indexes of its partitions.
+bool adopts_indexes(const Piece& piece, const Schema& before) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
+    const bool index = action.is<op::CreateIndex>();
+    const KnownTable* table = before.find_table(index ? action.on : action.object);
+    return (index || action.is<op::AddConstraint>()) && table != nullptr && table->partitioned;
+  });
+}
+
+// Also within an array, a block or the body of a routine, but not as a part of other text.
+bool uses_label(const Piece& piece, const std::string& label) {
+  return std::ranges::any_of(string_values(Dialect::kPostgres, piece.sql), [&](const std::string& text) {
+    return text == label || (text.starts_with('{') && text.contains(label)) || text.contains(as_sql_text(label));
+  });
+}
+
+void mark_used_enum_values(std::vector<Piece>& pieces) {
+  for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
+    const auto is_used = [&](const Action& added) {
+      return added.is<op::AddEnumValue>() && std::any_of(piece + 1, pieces.end(), [&](const Piece& later) {
+               return later.stage == piece->stage && !later.subject().is<op::AddEnumValue>() &&
+                      uses_label(later, added.part);
+             });
+    };
+    if (std::ranges::any_of(piece->analysis.actions, is_used)) piece->role = Piece::Role::kAddsUsedEnumValue;
+  }
+}
+
+// Whether `piece` cannot run before the earlier one.
+bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
+  // A validation or a unique index must see the rows as the migration has left them so far.
+  const bool reads_its_rows = (piece.scans() || piece.outside()) && changes_rows(earlier);
+  const bool picks_index =
+      (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
+  return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
+         picks_index || stays_before(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
+}
+
+// ---- 2. Exceptions
+
+bool defines_routine(const Action& action) { return action.is<op::CreateRoutine>(); }
+
+void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
+  const auto retires = [&](const Action& drop) {
+    const bool plain = drop.is<op::Drop>() && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
+    const Routine* old = plain && !signature_of(drop).empty() ? before.routine(drop) : nullptr;
+    if (old == nullptr) return false;
+    const auto stays_in_its_way = [&](const auto& entry) {
+      return &entry.second != old && entry.second.shares_calls_with(*old);
+    };
+    const auto comes_in_its_way = [&](const Action& made) {
+      return defines_routine(made) && same_object(made.object, drop.object) &&
+             Routine(made.get<op::CreateRoutine>()).shares_calls_with(*old);
+    };
+    return std::ranges::none_of(before.overloads_of(drop.object), stays_in_its_way) &&
+           std::ranges::none_of(pieces, [&](const Piece& piece) {
+             return std::ranges::any_of(piece.analysis.actions, comes_in_its_way);
+           });
+  };
+  for (Piece& piece : pieces) {
+    if (std::ranges::all_of(piece.analysis.actions, retires)) piece.role = Piece::Role::kRetiresOverload;
+  }
 }
 
 // Constraints can be added in any order, unless the earlier one is a key or the later one a primary key.
@@ -162,58 +295,7 @@ bool is_needless_for_cleanup(const Piece& earlier, const Schema& before) {
          });
 }
 
-// A foreign key binds to the oldest matching unique index, which then cannot be dropped in favour of a new key.
-bool may_bind_to_dropped_index(const Piece& drop, const Piece& later) {
-  const auto references = [&](const Action& action) { return same_object(action.other, drop.replaces_key_of); };
-  return !drop.replaces_key_of.name.empty() && std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
-    return references(action) || std::ranges::any_of(parts_of(action), references);
-  });
-}
-
-void mark_replaced_keys(std::vector<Piece>& pieces, const Schema& before) {
-  for (Piece& drop : pieces) {
-    const Action& dropped = drop.analysis.actions.front();
-    const KnownIndex* index = dropped.is<op::Drop>() ? before.index(dropped.object) : nullptr;
-    if (index == nullptr || !index->unique) continue;
-    const auto replaces = [&](const Action& action) {
-      return is_key(action) && same_object(action.table(), index->table) &&
-             std::ranges::is_permutation(columns_of(action), index->columns);
-    };
-    for (const Piece& piece : pieces) {
-      if (std::ranges::any_of(piece.analysis.actions, replaces)) drop.replaces_key_of = index->table;
-    }
-  }
-}
-
-bool defines_routine(const Action& action) { return action.is<op::CreateRoutine>(); }
-
-void mark_retired_overloads(std::vector<Piece>& pieces, const Schema& before) {
-  const auto retires = [&](const Action& drop) {
-    const bool plain = drop.is<op::Drop>() && drop.object.kind == ObjectKind::kFunction && !drop.cascade;
-    const Routine* old = plain && !signature_of(drop).empty() ? before.routine(drop) : nullptr;
-    if (old == nullptr) return false;
-    const auto stays_in_its_way = [&](const auto& entry) {
-      return &entry.second != old && entry.second.shares_calls_with(*old);
-    };
-    const auto comes_in_its_way = [&](const Action& made) {
-      return defines_routine(made) && same_object(made.object, drop.object) &&
-             Routine(made.get<op::CreateRoutine>()).shares_calls_with(*old);
-    };
-    return std::ranges::none_of(before.overloads_of(drop.object), stays_in_its_way) &&
-           std::ranges::none_of(pieces, [&](const Piece& piece) {
-             return std::ranges::any_of(piece.analysis.actions, comes_in_its_way);
-           });
-  };
-  for (Piece& piece : pieces) {
-    if (std::ranges::all_of(piece.analysis.actions, retires)) piece.role = Piece::Role::kRetiresOverload;
-  }
-}
-
-// Whether the action removes something that code can only use by naming it.
-bool removes_name(const Action& action) {
-  const ObjectKind kind = action.object.kind;
-  return action.is<op::DropColumn>() || (action.is<op::Drop>() && is_relation(kind) && kind != ObjectKind::kIndex);
-}
+// ---- 3. Stages
 
 // A default has its column's type, so it changes when the converted column is swapped in.
 void keep_defaults_with_swaps(std::vector<Piece>& pieces) {
@@ -282,10 +364,13 @@ bool is_needed_in(Stage stage, const std::vector<Piece>& pieces, std::size_t ind
 Stage stage_of_neutral(const std::vector<Piece>& pieces, std::size_t index) {
   const Piece& piece = pieces[index];
   if (const Piece* dropped = made_room_for(pieces, index)) return dropped->stage;
-  const auto annotates_late = [&](const Piece& earlier) {
-    return earlier.stage == Stage::kPostDeploy && annotates(piece, earlier);
+  // The last conflict may be a pre-deploy one, as between two drops of constraints, while an earlier one is not.
+  const auto holds_it_back = [&](const Piece& earlier) {
+    if (earlier.stage != Stage::kPostDeploy) return false;
+    const bool may_provide_it = piece.removes && earlier.principal() && must_precede(earlier, piece);
+    return may_provide_it || tie_between(earlier, piece) || annotates(piece, earlier);
   };
-  if (std::ranges::any_of(std::span(pieces).first(index), annotates_late)) return Stage::kPostDeploy;
+  if (std::ranges::any_of(std::span(pieces).first(index), holds_it_back)) return Stage::kPostDeploy;
   for (std::size_t i = index; i-- > 0;) {
     const Piece& earlier = pieces[i];
     if (earlier.setting() || earlier.command == piece.command || !earlier.principal()) continue;
@@ -310,6 +395,8 @@ void place_neutral(std::vector<Piece>& pieces) {
   }
 }
 
+// ---- 4. Rounds
+
 // Creates a new table in the transaction that first uses it. In a separate file it would count as a table in use.
 void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   Piece& made = pieces[index];
@@ -330,52 +417,10 @@ void move_delayed(std::vector<Piece>& pieces, const Schema& before) {
     if (!(--piece)->delayed()) continue;
     const auto user = std::find_if(piece + 1, pieces.end(), [&](const Piece& later) {
       if (drops_not_null_after_default(*piece, later, before)) return false;
-      return later.setting() || (later.stage == piece->stage && must_precede(*piece, later));
+      return later.setting() || (later.stage == piece->stage && stays_before(*piece, later));
     });
     if (user != pieces.end()) std::rotate(piece, piece + 1, user);
   }
-}
-
-// The DROP of a table, column or policy does not name the types, sequences and functions that it uses.
-bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
-  const auto drops_what_columns_use = [](const Action& action) {
-    return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
-           drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
-  };
-  return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
-         (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));
-}
-
-// An index of a partitioned table adopts the matching indexes of its partitions.
-bool adopts_indexes(const Piece& piece, const Schema& before) {
-  return std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-    const bool index = action.is<op::CreateIndex>();
-    const KnownTable* table = before.find_table(index ? action.on : action.object);
-    return (index || action.is<op::AddConstraint>()) && table != nullptr && table->partitioned;
-  });
-}
-
-// DROP COLUMN also drops an index that has the column only in its WHERE or INCLUDE, which footprints do not show.
-// With IF EXISTS either order works, and existing steps must keep theirs.
-bool takes_dropped_index(const Piece& piece, const Piece& earlier, const Schema& before) {
-  return std::ranges::any_of(earlier.analysis.actions, [&](const Action& drop) {
-    const KnownIndex* index = drops(drop, ObjectKind::kIndex) && !drop.if_exists ? before.index(drop.object) : nullptr;
-    return index != nullptr && std::ranges::any_of(piece.analysis.actions, [&](const Action& action) {
-             return action.is<op::DropColumn>() && same_object(action.object, index->table) &&
-                    (names_any(action, index->computed_from) || names_any(action, index->included));
-           });
-  });
-}
-
-// Whether `piece` cannot run before the earlier one.
-bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
-  // A validation or a unique index must see the rows as the migration has left them so far.
-  const bool reads_its_rows = (piece.scans() || piece.outside()) && changes_rows(earlier);
-  const bool picks_index =
-      (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
-  return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
-         picks_index || must_precede(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier) ||
-         takes_dropped_index(piece, earlier, before);
 }
 
 // Whether the piece ends something that the previous release needs. It must not run if the migration can still fail.
@@ -446,9 +491,9 @@ bool delay_to_users(std::vector<Piece>& pieces) {
   for (auto piece = pieces.end(); piece != pieces.begin();) {
     if (!(--piece)->delayed()) continue;
     const auto user = std::find_if(piece + 1, pieces.end(),
-                                   [&](const Piece& later) { return !later.delayed() || must_precede(*piece, later); });
+                                   [&](const Piece& later) { return !later.delayed() || stays_before(*piece, later); });
     if (user == pieces.end() || piece->round >= user->round || user->stage != piece->stage) continue;
-    if (user->setting() || user->scans() || !must_precede(*piece, *user)) continue;
+    if (user->setting() || user->scans() || !stays_before(*piece, *user)) continue;
     piece->round = user->round;
     moved = true;
   }
@@ -481,24 +526,7 @@ bool delay_to_groups(std::vector<Piece>& pieces) {
   return moved;
 }
 
-// Also within an array, a block or the body of a routine, but not as a part of other text.
-bool uses_label(const Piece& piece, const std::string& label) {
-  return std::ranges::any_of(string_values(Dialect::kPostgres, piece.sql), [&](const std::string& text) {
-    return text == label || (text.starts_with('{') && text.contains(label)) || text.contains(as_sql_text(label));
-  });
-}
-
-void mark_used_enum_values(std::vector<Piece>& pieces) {
-  for (auto piece = pieces.begin(); piece != pieces.end(); ++piece) {
-    const auto is_used = [&](const Action& added) {
-      return added.is<op::AddEnumValue>() && std::any_of(piece + 1, pieces.end(), [&](const Piece& later) {
-               return later.stage == piece->stage && !later.subject().is<op::AddEnumValue>() &&
-                      uses_label(later, added.part);
-             });
-    };
-    if (std::ranges::any_of(piece->analysis.actions, is_used)) piece->role = Piece::Role::kAddsUsedEnumValue;
-  }
-}
+// ---- 5. Repeats
 
 // Whether a change of rows leaves alone what the repeated statement reads. A fill of the remaining NULLs does, and so
 // does a DELETE from the statement's own table.
@@ -594,7 +622,10 @@ void rename_indexes_after_drops(std::vector<Piece>& pieces) {
         return action.is<op::RenameObject>() && (piece->neutral() || first.is<op::Drop>()) &&
                must_precede(earlier, *piece);
       };
-      return earlier.stage == Stage::kPostDeploy && std::ranges::any_of(earlier.analysis.actions, changes_name);
+      if (earlier.stage != Stage::kPostDeploy) return false;
+      // DROP COLUMN also frees the names of the column's indexes.
+      return (renames(first, ObjectKind::kIndex) && tie_between(earlier, *piece)) ||
+             std::ranges::any_of(earlier.analysis.actions, changes_name);
     };
     if (!piece->setting() && std::any_of(pieces.begin(), piece, is_late_on_its_name)) piece->stage = Stage::kPostDeploy;
   }

@@ -3,16 +3,18 @@
 #include <algorithm>
 #include <set>
 
+#include "migration/schema/unique_keys.h"
+
 namespace syzygy::migration {
 namespace {
 
-// A key stays late if a cleanup prepares it, or if it must wait for the drop of another.
+// A key stays late if a cleanup prepares it. So does a foreign key that must wait for the drop of another, whereas the
+// index of a unique key can stand beside the old one.
 bool adds_movable_key(const SplitDraft& draft, std::size_t statement) {
   const auto waits_for_drop = [&](const Action& key) {
     return std::ranges::any_of(draft.effects, [&](const Analysis& analysis) {
       return std::ranges::any_of(analysis.actions, [&](const Action& drop) {
-        return drop.is<op::DropConstraint>() && related(drop.object, key.object) &&
-               (drop.part == key.part || constraint_kind(key) == ConstraintKind::kPrimaryKey);
+        return drop.is<op::DropConstraint>() && related(drop.object, key.object) && drop.part == key.part;
       });
     });
   };
@@ -22,10 +24,8 @@ bool adds_movable_key(const SplitDraft& draft, std::size_t statement) {
   };
   const auto is_movable = [&](const Action& key) {
     if (!key.other.name.empty() && key.is<op::AddConstraint, op::AddColumn>()) return !waits_for_drop(key);
-    if (constraint_kind(key) != ConstraintKind::kPrimaryKey)
-      return constraint_kind(key) == ConstraintKind::kUnique && !waits_for_drop(key);
-    return !waits_for_drop(key) &&
-           std::ranges::none_of(columns_of(key), [&](const std::string& name) { return is_nullable(key, name); });
+    if (constraint_kind(key) != ConstraintKind::kPrimaryKey) return constraint_kind(key) == ConstraintKind::kUnique;
+    return std::ranges::none_of(columns_of(key), [&](const std::string& name) { return is_nullable(key, name); });
   };
   return std::ranges::any_of(draft.effects[statement].actions, is_movable) &&
          std::ranges::none_of(draft.classified[statement].actions, &ClassifiedAction::prepared);
@@ -48,8 +48,15 @@ std::vector<SplitSource> sources_of(const SplitDraft& draft) {
   std::vector<SplitSource> sources;
   sources.reserve(draft.pieces.size());
   for (const Piece& piece : draft.pieces) {
+    // The block that adds a foreign key is ordered as the author's statement, but judged as it is written.
+    const std::string& sql = piece.kind == StepKind::kAddKey ? piece.text : piece.sql;
     const bool is_movable = draft.movable_keys.contains(piece.statement) || adds_movable_key(draft, piece.statement);
-    sources.push_back({piece.sql, draft.up.statements[piece.statement].place, is_movable});
+    SplitSource& source =
+        sources.emplace_back(SplitSource{sql, draft.up.statements[piece.statement].place, is_movable});
+    for (const Action& action : piece.analysis.actions) {
+      if (const auto key = key_dropped_by(action, draft.schema)) source.drops_key_of = key_of(key->table);
+      if (const auto key = key_added_by(action)) source.adds_key_to = key_of(key->table);
+    }
   }
   return sources;
 }

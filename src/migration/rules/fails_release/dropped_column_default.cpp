@@ -1,5 +1,6 @@
 #include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
 namespace {
@@ -15,7 +16,8 @@ void check_dropped_column_default(const Action& action, const Subject& subject, 
   for (const LeavingKey& key : keys_leaving_with(action, subject)) {
     if (key.constraint.kind == ConstraintKind::kCheck) continue;  // drop-checked-column reports it
     report.add({.message = "drops key " + key.constraint.name + " of " + describe(key.table) + " after the deployment",
-                .completion = [key](const LaterDrops& later) { return rejected_until_drop(key, later); }});
+                .completion = [key](const LaterDrops& later) { return rejected_until_drop(key, later); },
+                .spares_written_steps = !key.is_foreign() && !compares_plain_columns(key.index)});
   }
 }
 

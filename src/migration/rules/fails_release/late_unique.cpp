@@ -23,7 +23,8 @@ void check_late_unique(const Action& action, const Subject& subject, Report& rep
   report.add({.message = "adds a unique key " + (key.columns.empty() ? "" : "on " + sql_names(key.columns) + " ") +
                          "to " + describe(table) +
                          " after the deployment: until then, ON CONFLICT fails and duplicates are accepted",
-              .holds_after = [table](const Schema& after) { return !after.was_dropped(table); }});
+              .holds_after = [table](const Schema& after) { return !after.was_dropped(table); },
+              .spares_written_steps = std::ranges::count(key.columns, "") > 0});
 }
 
 }  // namespace
@@ -45,7 +46,7 @@ const Rule kLateUnique{
     .sqlite = true,
     .triggers =
         "A unique index, UNIQUE constraint or primary key on existing columns is added after the deployment, and the "
-        "table had no key on the same columns.",
+        "table had no key on the same columns or expressions.",
     .why =
         "New code's INSERT ... ON CONFLICT (columns) fails until the key exists. Before the deployment, the key would "
         "reject old code's duplicates instead. It is only a note, because many releases do not need the key at once.",

@@ -1,6 +1,7 @@
 #include "migration/rules/common/messages.h"
 #include "migration/rules/keys/late_keys.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
 namespace {
@@ -10,7 +11,8 @@ void check_late_unique_drop(const Action& action, const Subject& subject, Report
     if (!key.is_named) continue;
     report.add({.message = "drops the unique " + part_of(action, "constraint") +
                            " after the deployment: until then, it rejects the duplicates that new code may write",
-                .holds_after = [key](const Schema& after) { return rejects_new_duplicates(key, after); }});
+                .holds_after = [key](const Schema& after) { return rejects_new_duplicates(key, after); },
+                .spares_written_steps = !compares_plain_columns(key.index)});
   }
 }
 

@@ -79,17 +79,12 @@ bool is_cleared_by(const KnownConstraint& key, const std::string& column) {
 
 // Whether another key of the table rejects every duplicate that `dropped` did.
 bool has_key_as_strict(const Schema& schema, const KnownTable& table, const KnownIndex& dropped) {
-  const auto is_subset = [&](const std::vector<std::string>& columns) {
-    return std::ranges::all_of(columns, [&](const auto& one) { return std::ranges::count(dropped.columns, one) > 0; });
-  };
+  const auto is_as_strict = [&](const KnownIndex& key) { return compare_keys(key, dropped).rejects_its_duplicates; };
   for (const auto& [name, constraint] : table.constraints) {
-    if (is_conflict_target(constraint.kind) && is_subset(constraint.columns)) return true;
+    if (is_conflict_target(constraint.kind) && is_as_strict(index_of_key(table.name, constraint))) return true;
   }
-  return std::ranges::any_of(indexes_of(schema, table), [&](const KnownIndex* index) {
-    const bool same_rows = index->computed_from == dropped.computed_from && index->check == dropped.check;
-    return index->unique && is_subset(index->columns) &&
-           (index->computed_from.empty() || same_rows || reject_same_rows(*index, dropped));
-  });
+  return std::ranges::any_of(indexes_of(schema, table),
+                             [&](const KnownIndex* index) { return index->unique && is_as_strict(*index); });
 }
 
 void add_constant(ColumnConstants& constants, const std::string& column, const OmittedValue& value) {
@@ -249,15 +244,14 @@ bool is_missing_for_upserts(const Action& action, const Schema& before) {
   if (constraint != nullptr && !constraint->using_index.empty()) return false;
   if (constraint == nullptr && action.if_exists && before.exists(action.object)) return false;
   if (before.kind_of(action.table()) != ObjectKind::kTable) return false;
-  const auto& key = action.get<op::Constraint>();
+  const KnownIndex key = key_added_by(action).value_or(KnownIndex{});
   const KnownTable* table = before.find_table(action.table());
   if (table == nullptr || key.columns.empty()) return true;
-  const auto serves = [&](const auto& old) {
-    return std::ranges::is_permutation(old.columns, key.columns) && (old.check.empty() || old.check == key.check);
+  const auto as_constraint = [&](const KnownConstraint* old) {
+    return is_conflict_target(old->kind) && compare_keys(index_of_key(key.table, *old), key).serves_its_upserts;
   };
-  const auto as_constraint = [&](const KnownConstraint* old) { return is_conflict_target(old->kind) && serves(*old); };
   const auto as_index = [&](const KnownIndex* old) {
-    return old->unique && serves(*old) && (old->computed_from.empty() || old->computed_from == key.computed_from);
+    return old->unique && compare_keys(*old, key).serves_its_upserts;
   };
   return std::ranges::none_of(before.lived_with(action.table(), "", key.columns), as_constraint) &&
          std::ranges::none_of(indexes_of(before, *table), as_index);

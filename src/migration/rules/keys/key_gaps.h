@@ -92,7 +92,7 @@ bool rejects_rows_without(const LeavingKey& key, const std::string& column, cons
 
 // --- The key has yet to come. `before` is the schema before the action that adds it.
 
-// ON CONFLICT finds no key on these columns.
+// ON CONFLICT finds no key on these columns and expressions.
 bool is_missing_for_upserts(const Action& action, const Schema& before);
 // No key has had this ON DELETE or ON UPDATE action. The keys that migrations from `dropped_since` on drop still count.
 bool is_missing_for_action(const Action& action, const Schema& before, std::size_t dropped_since);

@@ -454,8 +454,10 @@ class File {
         this->is_new(action, table) ||
         (table != action.object && (!stands_on || schema_.is_new(table)) && this->is_new(action, action.object)) ||
         drops_nothing_of_old_code(action, said);
-    const bool survives = said.given_back || said.classification.verdict == Verdict::kPreDeploy ||
-                          said.classification.verdict == Verdict::kNeutral;
+    const bool may_be_stricter = said.may_be_stricter && migration_.step == 0;  // split has judged the keys of steps
+    const bool is_early =
+        said.classification.verdict == Verdict::kPreDeploy || said.classification.verdict == Verdict::kNeutral;
+    const bool survives = said.given_back || (is_early && !may_be_stricter);
     const bool small = options_.catalogue != nullptr && schema_.is_small(table);  // sizes come from the catalog
 
     subject.in_body = in_body;
@@ -564,6 +566,7 @@ class File {
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
     finding.citation = std::move(entry.citation);
+    finding.spares_written_steps = entry.spares_written_steps;
     if (!rule.ruling.question.empty()) {
       const ObjectName& object = action.on.name.empty() ? action.object : action.on;
       finding.question = question_about(rule.ruling, object.name.empty() ? "these objects" : describe(object),

@@ -41,6 +41,7 @@ bool is_objection(const Finding& finding, const Judged& judged, const VerdictOpt
   const Rule& rule = *finding.rule;
   const StageDecision& decision = judged.decision;
   if (finding.ignored_because) return false;
+  if (finding.spares_written_steps && judged.migration->step > 0 && !options.has_new_steps) return false;
   if (!concerns_client(rule, orm_of(*judged.migration, options.orm), options.severities)) return false;
   if (rule.ruling.only_before_deployment && decision.stage != Stage::kPreDeploy) return false;
   switch (rule.consequence) {

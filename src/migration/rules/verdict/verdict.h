@@ -117,6 +117,7 @@ struct VerdictOptions {
   LintCheckpoints* checkpoints = nullptr;   // see LintOptions
   // The identifiers in the code of each tool step, by the path of its file. Without them, only its SQL is known.
   std::map<std::string, std::set<std::string>> program_words = {};
+  bool has_new_steps = false;  // `split` is about to write the steps that are judged; see Report::Entry
 };
 
 // Judges the release that consists of the migrations[i] with pending[i]. The caller exempts a first deployment.
