@@ -9,8 +9,10 @@ namespace syzygy::migration::planning {
 namespace {
 
 Result<void> amended_but_applied(const Migration& file, const CommandFlags& flags) {
-  const char* repair = is_withdrawn(file.up) ? "Undo its changes here by hand; dropped data must come from a backup"
-                                             : "Change it by hand to what the corrected file would have produced";
+  const char* repair =
+      is_withdrawn(file.up)
+          ? "Undo its changes here by hand. Lost data must come from a backup, unless syzygy dropped lists a copy of it"
+          : "Change it by hand to what the corrected file would have produced";
   return refuse("STEP_AMENDED",
                 file.up.path + ": migration " + file.id.value + " was " + amendment_text(file.up) +
                     ".\nBut this database has applied the earlier text, which git log -p shows. " + repair +

@@ -18,11 +18,13 @@ std::unexpected<Error> changed_steps(const Migration& migration, const StepId& i
   const std::string accept = suggest(suggested::kHistoryAccept, flags, {id.value});
   std::string text;
   if (is_amended(up)) {
-    text = "migration " + id.value + " was " + amendment_text(up) + ".\nBut this database has " +
-           (half_finished ? "begun the earlier steps."
-                          : "applied the earlier steps, which git log -p shows. Unless it matches the new file, change "
-                            "it by hand; dropped data must come from a backup. Then run: " +
-                                accept);
+    text =
+        "migration " + id.value + " was " + amendment_text(up) + ".\nBut this database has " +
+        (half_finished
+             ? "begun the earlier steps."
+             : "applied the earlier steps, which git log -p shows. Unless it matches the new file, change "
+               "it by hand. Lost data must come from a backup, unless syzygy dropped lists a copy of it. Then run: " +
+                   accept);
   } else if (half_finished) {
     text = what +
            ". Steps that have begun must stay as they are. Restore the migration and its steps file, whose "
