@@ -296,7 +296,7 @@ check_restore() {
 
 check_undo() {
   prepare_programs
-  SYZYGY_UNDO_ROUTES=${SYZYGY_UNDO_ROUTES:-$(size . 'partition|cascade')} in_venv -m unittest -v tests.e2e.dropped.test_undo{,_oracle,_recovery,_sources,_triggers}
+  SYZYGY_UNDO_ROUTES=${SYZYGY_UNDO_ROUTES:-$(size . 'partition|cascade')} in_venv -m unittest -v tests.e2e.dropped.test_undo{,_moves,_oracle,_recovery,_sources,_triggers}
 }
 
 check_drift() {

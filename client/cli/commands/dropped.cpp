@@ -136,6 +136,10 @@ std::string changes_headline(const DroppedArgs& args, const workflow::ChangesRep
         "{} table {} with {} that migration {} changed. It does not expire, so drop it when you are done.",
         args.dry_run ? "would create" : "created", args.as, quantity(restored.exported, "row"), report.migration);
   }
+  if (restored.is_refused) {
+    return fmt::format("{} nothing, because undoing migration {} could erase values that it has moved",
+                       args.dry_run ? "would restore" : "restored", report.migration);
+  }
   if (restored.counts.empty()) return "no rows of migration " + report.migration + " are left to restore";
   return fmt::format("{} {} of {} that migration {} changed{}", args.dry_run ? "would restore" : "restored",
                      restored.returned(), quantity(restored.returned() + restored.skipped(), "row"), report.migration,
@@ -165,6 +169,8 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
                 {"dry_run", args.dry_run},
                 {"restored", report.restored.returned()},
                 {"skipped", report.restored.skipped()},
+                {"refused", report.restored.is_refused},
+                {"overwritten", report.restored.overwritten},
                 {"exported", report.restored.exported},
                 {"outcomes", outcomes},
                 {"inserted", inserted},
@@ -172,7 +178,7 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
                 {"notes", json_lines(report.notes)}},
                sanitize_text(text));
   const bool was_to_write = !args.dry_run && args.as.empty();
-  return was_to_write && report.is_ineffective() ? kExitPlan : kExitOk;
+  return was_to_write && report.has_failed() ? kExitPlan : kExitOk;
 }
 
 Exit print_restore(const Context& context, const DroppedArgs& args, const workflow::RestoreReport& report) {

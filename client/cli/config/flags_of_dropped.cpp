@@ -42,7 +42,8 @@ It needs no daemon, and shows the copies of every application. Without --databas
   restore->add_flag("--into-existing", args.into_existing,
                     "Fill a column that exists where it is NULL or has its constant default, or add rows to a table");
   restore->add_flag("--overwrite", args.overwrite,
-                    "With --into-existing, also replace a column's other values, such as those of DEFAULT now()");
+                    "With --into-existing, also replace a column's other values, such as those of DEFAULT now(). For a "
+                    "migration, also overwrite moved values whose source cannot return");
   restore->add_flag("--allow-outdated", args.allow_outdated,
                     "Restore a column whose values have moved to another, without the later writes");
   restore->add_flag("--allow-triggers", args.allow_triggers, "Fire the table's triggers for every restored row");

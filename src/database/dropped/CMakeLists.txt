@@ -1,4 +1,4 @@
-foreach(name Entries Sources Fold Statements Definition Order Guards Queue Stop Batch Forecast Conflicts Export Clean)
+foreach(name Entries Heirs Sources Moves Renumber Fold Statements Definition Overwrites Order Guards Queue Stop Batch Holds Forecast Conflicts Export Clean)
   string(TOLOWER ${name} file)
   list(APPEND block_files ${CMAKE_CURRENT_SOURCE_DIR}/changes/${file}.sql)
   list(APPEND block_constants k${name}Sql=${CMAKE_CURRENT_SOURCE_DIR}/changes/${file}.sql)

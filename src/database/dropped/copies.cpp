@@ -188,6 +188,16 @@ db::Sql<void> write_missing_rows(CopySession& session, const Copy& log, std::uin
       session, log, fmt::format("{} || pg_catalog.jsonb_build_object('missing_rows', {})", description_sql(log), rows));
 }
 
+// Every version expires a copy by this field.
+db::Sql<Instant> restart_retention(CopySession& session, const Copy& log) {
+  constexpr std::string_view kRestarted =
+      R"sql({0} || jsonb_build_object('expires_at', greatest(({0} -> 'expires_at')::bigint,
+  ceil(extract(epoch from clock_timestamp()))::bigint + ({0} -> 'seconds')::bigint)))sql";
+  SYZYGY_TRY(replace_description(session, log, fmt::format(kRestarted, description_sql(log))));
+  const auto expiry = SYZYGY_TRY(session.db().query("select " + description_sql(log) + " ->> 'expires_at'"));
+  return Instant{std::strtoll(expiry.front().front().c_str(), nullptr, 10) * 1000};
+}
+
 db::Sql<void> drop_staging(CopySession& session, const Copy& copy) {
   if (copy.is_change_log()) return session.execute(db::as_do_block(expand_block(kCleanSql, staging_table(copy))));
   if (!copy.restore || copy.restore->into_existing) return {};

@@ -21,7 +21,7 @@ struct RestoreOptions {
   bool allows_triggers = false;
   bool has_same_key = false;  // the operator attests that a replaced or restarted key identifies the same rows
   bool dry_run = false;
-  bool overwrites = false;       // also values that are neither NULL nor a constant default
+  bool overwrites = false;       // also values that are neither NULL nor a constant default, or that were moved
   bool allows_outdated = false;  // of a column whose values have moved to another
   bool is_partial = false;       // of a changed row that was written later, the other values return
 };

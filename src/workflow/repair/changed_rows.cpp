@@ -1,5 +1,6 @@
 #include "workflow/repair/changed_rows.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,17 +22,27 @@ class RestoreAdviser {
         options_(options),
         copies_(copies),
         restored_(report.restored),
+        has_gaps_(!report.gaps.empty()),
         notes_(report.notes) {}
 
   void advise(const dropped::Copy& last_log) {
     note_triggers();
-    note_what_remains(last_log);
-    note_unfinished_step(last_log);
+    if (!restored_.is_refused) {
+      note_what_remains(last_log);
+      note_unfinished_step(last_log);
+    }
     name_newer_copies();
-    name_changed_sources();
+    name_missing_sources();
     name_lost_sources();
+    name_left_out_columns();
     name_conflicts();
-    offer_flags();
+    if (holds_moved_values()) {
+      offer_export();
+      offer_overwrite();
+    } else {
+      offer_partial();
+      offer_export();
+    }
   }
 
  private:
@@ -47,6 +58,28 @@ class RestoreAdviser {
 
   [[nodiscard]] const dropped::Copy& copy_named(const std::string& name) const {
     return *std::ranges::find(copies_, name, &dropped::Copy::name);
+  }
+
+  [[nodiscard]] bool holds_moved_values() const { return restored_.rows_with(dropped::kSourceMissing) > 0; }
+
+  [[nodiscard]] bool has_overwritten() const { return restored_.overwritten > 0 || restored_.kept_until; }
+
+  // Why it cannot return, and what would bring it back.
+  [[nodiscard]] std::string fate_of(const dropped::MissingSource& source) const {
+    const std::string rows = quantity(source.rows, "row");
+    if (source.copy.empty()) return "whose old values cannot return in " + rows + ".";
+    const dropped::Copy& copy = copy_named(source.copy);
+    if (!copy.is_change_log())
+      return fmt::format("which was restored only in part: {} of its copy {} not returned.", rows,
+                         source.rows == 1 ? "has" : "have");
+    const std::string cause =
+        fmt::format("where {} {} has since changed or deleted {}", copy.by_revert ? "the revert of" : "migration",
+                    escape_controls(copy.migration), rows);
+    if (copy.state == dropped::Copy::State::kRestored) return cause + " that its restore has not returned.";
+    return cause +
+           (holds_moved_values() ? ". Restore that first, and then rerun this command: "
+                                 : ". To undo that too, run: ") +
+           again_with(copy.name, {});
   }
 
   void note_triggers() {
@@ -118,15 +151,21 @@ class RestoreAdviser {
     }
   }
 
-  void name_changed_sources() {
-    for (const dropped::ChangedSource& source : restored_.changed_sources) {
-      const dropped::Copy& log = copy_named(source.log);
-      if (log.state == dropped::Copy::State::kRestored && log.missing_rows == 0) continue;
+  void name_missing_sources() {
+    if (!holds_moved_values() && !has_overwritten() && restored_.skipped() == 0) return;
+    for (const dropped::MissingSource& source : restored_.found.missing) {
+      notes_.push_back(fmt::format("The values of {} may have come from {}, {}", escape_controls(source.destinations),
+                                   escape_controls(source.object), fate_of(source)));
+    }
+  }
+
+  void name_left_out_columns() {
+    for (const auto& [column, rows] : restored_.left_out) {
       notes_.push_back(fmt::format(
-          "The migration's values may have come from {}, where {} {} has since changed or deleted rows. After this "
-          "restore, those values may exist only in copies, which expire. To bring those rows back, run: {}",
-          escape_controls(source.tables), log.by_revert ? "the revert of" : "migration", escape_controls(log.migration),
-          again_with(log.name, {})));
+          "{} has been dropped, so {} {} back without its value. A later restore of that column does not fill them. {}",
+          escape_controls(column), quantity(rows, "deleted row"), options_.dry_run ? "would come" : "came",
+          options_.dry_run ? "If you need it, restore it first."
+                           : "If you need those values, take them from the table of --as."));
     }
   }
 
@@ -172,18 +211,56 @@ class RestoreAdviser {
         join_text(found.removals, "\n  ", [](const std::string& sql) { return escape_controls(sql); }));
   }
 
-  void offer_flags() {
+  void offer_partial() {
     std::vector<std::string> gains;
     if (restored_.rows_with(dropped::kWrittenLater) > 0)
       gains.emplace_back("the other values of rows that were written later");
     if (restored_.found.can_detach)
       gains.emplace_back("the rows that refer to a deleted row, with NULL in that reference");
-    if (!options_.partial && !gains.empty())
-      notes_.push_back("To restore " + join_text(gains, ", and ") +
-                       ", run: " + again_with(options_.name, {"--partial"}));
-    if (restored_.skipped() > 0 || !restored_.found.inserted.empty()) {
-      notes_.push_back("To see each row's old values and outcome, run: " +
-                       again_with(options_.name, {"--as", "changed_rows"}));
+    if (options_.partial || gains.empty()) return;
+    const auto is_torn = [](const dropped::MissingSource& source) { return source.is_in_row && source.copy.empty(); };
+    if (!options_.overwrite && std::ranges::any_of(restored_.found.missing, is_torn)) {
+      notes_.emplace_back("--partial would erase the moved values of those rows, so it refuses without --overwrite.");
+      return;
+    }
+    std::vector<std::string> flags{"--partial"};
+    if (options_.overwrite) flags.emplace_back("--overwrite");
+    notes_.push_back("To restore " + join_text(gains, ", and ") + ", run: " + again_with(options_.name, flags));
+  }
+
+  void offer_overwrite() {
+    std::vector<std::string> flags{"--overwrite"};
+    if (options_.partial) flags.emplace_back("--partial");
+    notes_.push_back(
+        "If nothing was moved, or if the moved values may leave the tables and stay only in the copy until it expires, "
+        "run: " +
+        again_with(options_.name, flags));
+  }
+
+  // No analysis finds every move, so any old value that is missing counts.
+  [[nodiscard]] std::string overwritten_values() const {
+    const bool lacks_old_values = restored_.skipped() > 0 || restored_.rows_with(dropped::kPartial) > 0 || has_gaps_ ||
+                                  !restored_.found.missing.empty();
+    const std::string values = quantity(restored_.overwritten, "value") + " that the migration wrote";
+    if (!restored_.kept_until) {
+      return fmt::format("The restore would overwrite {}, and restart the copy's retention.{}", values,
+                         lacks_old_values
+                             ? " Not all old values would return, so moved values might then exist only in the copy."
+                             : "");
+    }
+    return fmt::format(
+        "The restore overwrote {}{}.{} The copy keeps the overwritten values until {:%Y-%m-%d %H:%M} UTC.", values,
+        restored_.resumes ? ", besides those of an earlier run" : "",
+        lacks_old_values ? " Not all old values have returned, so moved values may now exist only in the copy." : "",
+        fmt::gmtime(static_cast<std::time_t>(restored_.kept_until->ms / 1'000)));
+  }
+
+  void offer_export() {
+    const std::string command = again_with(options_.name, {"--as", "changed_rows"});
+    if (has_overwritten()) {
+      notes_.push_back(overwritten_values() + " To see each row's old and new values and its outcome, run: " + command);
+    } else if (restored_.skipped() > 0 || !restored_.found.inserted.empty() || !restored_.left_out.empty()) {
+      notes_.push_back("To see each row's old values and outcome, run: " + command);
     }
   }
 
@@ -191,6 +268,7 @@ class RestoreAdviser {
   const DroppedOptions& options_;
   const std::vector<dropped::Copy>& copies_;
   const dropped::ChangesRestored& restored_;
+  const bool has_gaps_;
   std::vector<std::string>& notes_;
 };
 
@@ -202,10 +280,12 @@ Error with_whole_command(Error refusal, const Config& config, dropped::CopySessi
   bool needs_partial = false;
   if (!options.partial) {
     const auto forecast = dropped::restore_changes(
-        session, copies, logs, {.as = "", .allows_triggers = true, .dry_run = true, .is_partial = true}, {});
+        session, copies, logs,
+        {.as = "", .allows_triggers = true, .dry_run = true, .overwrites = options.overwrite, .is_partial = true}, {});
     needs_partial = forecast && forecast->rows_with(dropped::kPartial) > 0;
   }
   if (options.partial || needs_partial) arguments.emplace_back("--partial");
+  if (options.overwrite) arguments.emplace_back("--overwrite");
   if (options.dry_run) arguments.emplace_back("--dry-run");
   refusal.message +=
       fmt::format("\nTo let them fire{}, run: {}",
@@ -216,7 +296,8 @@ Error with_whole_command(Error refusal, const Config& config, dropped::CopySessi
 
 }  // namespace
 
-bool ChangesReport::is_ineffective() const {
+bool ChangesReport::has_failed() const {
+  if (restored.rows_with(dropped::kSourceMissing) > 0) return true;
   if (restored.returned() > 0) return false;
   const auto is_obstacle = [](const dropped::OutcomeCount& count) { return count.outcome.is_obstacle; };
   return std::ranges::any_of(restored.counts, is_obstacle) ||
@@ -232,6 +313,7 @@ Result<ChangesReport> restore_changed_rows(const Context& context, dropped::Copy
       {.as = options.as,
        .allows_triggers = options.allow_triggers,
        .dry_run = options.dry_run,
+       .overwrites = options.overwrite,
        .is_partial = options.partial},
       [&](double done) { context.reporter.show(fmt::format("restoring: {:.0f} %", done * 100)); });
   if (!restored && restored.error().reason == "RESTORE_FIRES_TRIGGERS")

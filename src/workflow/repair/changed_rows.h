@@ -15,8 +15,9 @@ struct ChangesReport {
   std::vector<dropped::Gap> gaps;
   std::vector<std::string> notes;  // sentences
 
-  // This run has returned no row, and either an obstacle remains, or something is missing and no run has returned one.
-  [[nodiscard]] bool is_ineffective() const;
+  // This run has left moved values in place. Or it has returned no row, and either an obstacle remains, or something is
+  // missing and no run has returned one.
+  [[nodiscard]] bool has_failed() const;
 };
 
 // `logs` are among `copies`. Errors: those of dropped::restore_changes().

@@ -165,9 +165,9 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
   const auto copies = SYZYGY_TRY(copies_in_scope(context, session));
   const auto logs = SYZYGY_TRY(from_plan(dropped::choose_logs(copies, options.name, dropped::Purpose::kRestore)));
   if (!logs.empty()) {
-    if (options.into_existing || options.overwrite || options.same_key || options.allow_outdated) {
+    if (options.into_existing || options.same_key || options.allow_outdated) {
       return exit_with(kExitUsage,
-                       "--into-existing, --overwrite, --same-key and --allow-outdated apply only to a dropped table or "
+                       "--into-existing, --same-key and --allow-outdated apply only to a dropped table or "
                        "column; omit them for a migration");
     }
     auto changes = SYZYGY_TRY(from_copies(context, restore_changed_rows(context, session, copies, logs, options)));

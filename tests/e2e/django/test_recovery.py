@@ -3,10 +3,12 @@
 import re
 import unittest
 
+from ..dropped.undo import AS_RELEASED
 from .observed import KEEP, LOOP, ORDERS_OF_APPS, PYTHON, ObservedTest
 from .shop import SETTINGS
 
 SCALE = "assert row.pk != {stop}; row.total *= {factor}; row.save()"
+MOVE_IN_SQL = """RunSQL("UPDATE shop_item SET name = note FROM shop_order o WHERE o.id = order_id; UPDATE shop_order SET note = ''")"""
 HELPERS = """
 FIELDS = ("name",)
 def first_item(order):
@@ -48,6 +50,22 @@ class RecoveryTest(ObservedTest):
         self.assertIn("would restore 60 of 60", self.dropped("restore", "shop.0002_change", "--dry-run"))
         self.execute("ALTER TABLE shop_item DROP name")
         self.assertIn("may have come from shop_item.name", self.dropped("restore", "shop.0002_change", "--dry-run"))
+
+    def test_a_move_in_sql_is_refused(self):
+        self.change(MOVE_IN_SQL)
+        self.manage("migrate")
+        self.execute("UPDATE shop_order SET note = 'later' WHERE id = 1")
+        self.assertIn("would restore nothing", self.dropped("restore", "shop.0002_change", "--dry-run"))
+
+    def test_a_move_in_python_is_left_to_the_copy(self):
+        self.change(LOOP, "row.item_set.update(name=row.note); row.note = ''; row.save()")
+        self.manage("migrate")
+        self.execute("UPDATE shop_order SET note = 'later' WHERE id = 1")
+        self.assertIn("would restore 179 of 180", self.dropped("restore", "shop.0002_change", "--dry-run"))
+        self.postgres.administer(AS_RELEASED, self.shop.database)
+        self.assertIn("moved values may now exist only in the copy", self.dropped("restore", "shop.0002_change"))
+        self.dropped("restore", "shop.0002_change", "--as", "changed_rows")
+        self.assertEqual(self.shop.query("SELECT count(*) FROM changed_rows WHERE new_values ->> 'name' = 'secret 1'"), [(2,)])
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ class Route:
     writes: Sequence[str] = ()  # of the application, besides WRITES
     later: str = ""  # the next migration
     drops_source: bool = False  # it does, so the restore takes the advice to bring that back first
+    moved: str = ""  # a query for the values that it moves away from users.bio, in rows that no writer deletes
 
 
 USERS = """create table users (id int primary key, bio text, hits int not null default 0, rank int, closed date);
@@ -57,6 +58,8 @@ COUNTED = """create table notes (id int primary key, user_id int references user
   update users set notes = 3 where id <= 40;"""
 RAW = "alter table users add raw text;"
 DROP_BIO = "alter table users drop bio"
+IN_RAW = "select raw from users where id <= 40"
+IN_MOTTO = "select motto from profiles where user_id <= 40"
 WIPE = "update users set bio = null"
 LOCK = "lock users; "  # UPDATE and then ALTER can deadlock with a writer, whatever keeps the rows
 ROUTES = {
@@ -215,14 +218,23 @@ ROUTES = {
         [LOCK + "delete from notes where id <= 40", "delete from users where id between 30 and 39", WIPE + " where id < 9"],
         writes=["insert into notes select {new}, id from users where id = {user}", "delete from notes where id = {user} + 40"] * 3,
     ),
-    "moved, source dropped": Route(RAW, ["update users set raw = bio || '!', bio = null"], later=DROP_BIO, drops_source=True),
+    "moved, source dropped": Route(RAW, ["update users set raw = bio || '!', bio = null"], later=DROP_BIO, drops_source=True, moved=IN_RAW),
     "copied, source dropped": Route(RAW, ["update users set raw = bio || '!'"], later=DROP_BIO, drops_source=True),
     "moved to another table": Route(
         PROFILES,
         [LOCK + "update profiles set motto = bio from users where id = user_id", WIPE + " where id < 300"],
         later=DROP_BIO,
         drops_source=True,
+        moved=IN_MOTTO,
     ),
+    "moved, source written": Route(RAW, ["update users set raw = bio || '!', bio = null"], moved=IN_RAW),
+    "moved to another table, source written": Route(
+        PROFILES, [LOCK + "update profiles set motto = bio from users where id = user_id", WIPE], moved=IN_MOTTO
+    ),
+    "moved unseen, source written": Route(
+        PROFILES, [LOCK + "update profiles set motto = u::text from users u where id = user_id", WIPE], moved=IN_MOTTO
+    ),
+    "copied, source written": Route(RAW, ["update users set raw = bio || '!'"], moved=IN_RAW),
     "widened, other column dropped": Route(
         "update users set closed = '2020-01-01';",
         ["update users set rank = rank * 10, bio = upper(bio)", "delete from users where id > 30"],

@@ -166,7 +166,7 @@ class Undo(UndoTest):
         self.release(setup, "DELETE FROM t;", "--keep-dropped-limit", "100kB")
         self.ends(0, self.run_cli("dropped"), "changed rows of t", "kept (incomplete)", "were not all kept")
         self.restore("t", code=REFUSED, said=["name the migration instead: 0002"])
-        self.restore("0002", "--overwrite", code=2)
+        self.restore("0002", "--into-existing", code=2)
         self.restore("0002", said=["were not all kept"])
         self.assertEqual(len(self.rows("t")), self.copies()[0]["rows"])
         self.restore("0002", "--database", self.superuser, code=-signal.SIGKILL, SYZYGY_KILL_AT="restore.planned")

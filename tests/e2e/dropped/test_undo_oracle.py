@@ -1,6 +1,7 @@
 """A migration and its restore, beside writers and among kills, give the database that the acknowledged writes alone would give.
 
 A restore also never removes the only copy of something that the application wrote, even if a later migration has dropped its column.
+If the writers change the source of a move, each moved value stays in the tables or in --as for a whole retention period after the restore.
 
 SYZYGY_UNDO_ROUTES is a regular expression for the routes to run instead of the sample. SYZYGY_SEED chooses the writes and the last kill.
 """
@@ -20,9 +21,12 @@ import psycopg
 
 from .case import POST, REFUSED
 from .change_routes import ROUTES, TOKEN, USERS, WRITES
-from .undo import UndoTest
+from .undo import HOUR, RETENTION, UndoTest
 
-SAMPLE = "^(backfill|cycle of two tables|shifted keys|no key|trigger inserts|trigger counts|moved to another table|widened, other column dropped)$"
+SAMPLE = (
+    "^(backfill|cycle of two tables|shifted keys|no key|trigger inserts|trigger counts|moved to another table|moved unseen, source written"
+    "|moved, source written|widened, other column dropped)$"
+)
 SEED = os.environ.get("SYZYGY_SEED", "1")
 WRITERS = 2
 NEW_NUMBERS = itertools.count(5000)
@@ -33,6 +37,7 @@ IN_BACKFILL = ("target_batch_before_commit:2", "target_batch_after_commit")
 AFTER_COMMIT = ("target_step_after_commit", "applier.after_step")
 IN_RESTORE = ("restore.marked", "restore.planned", "restore.advanced")
 RESTORE = ("0002", "--partial", "--allow-triggers", "--output", "json")
+WRITE_TO_SOURCE = "update users set bio = 'app 1' where id = 1"
 HARMLESS = {"restored", "partial", "already_back", "written_later", "row_gone", "left_to_trigger"}
 TABLES = "SELECT oid::regclass::text FROM pg_class WHERE relkind = 'r' AND relnamespace::regnamespace::text !~ '^(pg_|syzygy|information_schema)'"
 LEFTOVERS = """SELECT tgname FROM pg_trigger WHERE tgname ~ 'syzygy_keep' UNION ALL SELECT proname FROM pg_proc WHERE proname ~ 'changes_[0-9]'
@@ -87,10 +92,27 @@ class UndoOracle(UndoTest):
         self.run_cli("migrate", "--local", SYZYGY_KILL_AT="target_changes_after_commit")  # while it cleans up, if anything is left
         self.migrate(text)
 
-    def restore_among_kills(self):
+    def arguments_for(self, route):
+        """Only a move may need --overwrite, and its refusal leaves the moved values."""
+        if not route.moved or not json.loads(self.restore(*RESTORE, "--dry-run").out).get("refused"):
+            return RESTORE
+        moved = sorted(self.sql(route.moved))
+        self.restore(*RESTORE, code=REFUSED)
+        self.assertEqual(sorted(self.sql(route.moved)), moved)
+        return (*RESTORE, "--overwrite")
+
+    def assert_values_outlast_the_restore(self, values):
+        self.age_copies(RETENTION - HOUR)
+        self.ends(0, self.run_cli("migrate", "--local"))
+        self.run_cli("dropped", "restore", "0002", "--as", "changed_rows")
+        self.assertEqual(values - tokens(contents(self.superuser)), set(), "moved values exist nowhere")
+        self.sql("DROP TABLE changed_rows")
+
+    def restore_among_kills(self, route):
+        arguments = self.arguments_for(route)
         for point in IN_RESTORE:
-            self.restore(*RESTORE, code=-signal.SIGKILL, SYZYGY_KILL_AT=point)
-        ended = self.run_cli("dropped", "restore", *RESTORE)
+            self.restore(*arguments, code=-signal.SIGKILL, SYZYGY_KILL_AT=point)
+        ended = self.run_cli("dropped", "restore", *arguments)
         self.assertIn(ended.code, (0, REFUSED), ended.err)
         return ended
 
@@ -98,7 +120,7 @@ class UndoOracle(UndoTest):
         if route.drops_source:
             notes = ended._replace(out="\n".join(json.loads(ended.out)["notes"]))
             self.take_advice(notes, "(?:syzygy dropped restore users.bio|ALTER TABLE)")
-            ended = self.restore(*RESTORE)
+            ended = self.restore(*self.arguments_for(route))
         report = json.loads(self.ends(0, ended).out)
         self.assertEqual(report["gaps"], [])
         self.assertLessEqual({count["outcome"] for count in report["outcomes"]}, HARMLESS, report)
@@ -116,13 +138,18 @@ class UndoOracle(UndoTest):
         lost_column = [psycopg.errors.UndefinedColumn] if route.drops_source else []
         with writing(f"{SEED} {name}", expected_errors=lost_parent):
             self.migrate_among_kills(text, Random(f"{SEED} {name}"))
+        if route.moved:  # whatever the writers have chosen
+            self.sql(WRITE_TO_SOURCE)
+            acknowledged.append(WRITE_TO_SOURCE)
+        moved = tokens(self.sql(route.moved)) if route.moved else set()
         if route.later:  # without writers, because the copy of a dropped column lacks the latest writes
             self.migrate(f"{POST}{route.later};")
         before = after = contents(self.superuser)
         if restores:
+            self.age_copies(RETENTION - HOUR)
             with writing(f"{SEED} {name} restore", expected_errors=lost_parent + lost_column):
                 self.await_autovacuum()
-                ended = self.restore_among_kills()
+                ended = self.restore_among_kills(route)
             after = contents(self.superuser)
         self.assertTrue(acknowledged)
 
@@ -135,6 +162,8 @@ class UndoOracle(UndoTest):
             db.execute(";".join([*(route.statements[number] for number in route.lasting), "" if route.drops_source else route.later]))
         if restores:
             self.finish_restore(route, ended)
+        if moved:
+            self.assert_values_outlast_the_restore(moved)
         self.assertEqual(self.sql(LEFTOVERS), [])
         return contents(self.superuser), contents(expected)
 

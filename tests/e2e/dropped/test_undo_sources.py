@@ -54,15 +54,22 @@ class Sources(UndoTest):
         self.migrate(POST + "TRUNCATE prices;")
         self.assert_restored_after("syzygy dropped restore prices", "has emptied")
 
-    def test_newer_copies_of_a_source_are_named(self):
+    def test_newer_copies_of_a_source_must_be_restored_first(self):
         self.release(PINGS, FROM_PRICES)
         self.migrate(POST + "UPDATE prices SET amount = 0 WHERE id = 1;")
         self.migrate(POST + "DELETE FROM prices;")
-        said = [f"come from prices, where migration {newer} has since" for newer in ("0003", "0004")]
+        said = ["come from prices.amount, where migration 0003 has since", "come from prices, where migration 0004 has since"]
         self.restore("0002", "--dry-run", said=said)
-        self.take_advice(self.restore("0002", said=said), "syzygy dropped restore changes_")
+        self.take_advice(self.restore("0002", code=REFUSED, said=said), "syzygy dropped restore changes_")
+        self.restore("0002")
         self.assertEqual(self.pings() + self.rows("prices"), [*ORIGINAL, (1, 5), (2, 6), (3, 7)])
         self.assertNotIn("come from", self.restore("0002").out)
+
+    def test_a_newer_copy_is_only_named_if_the_reads_are_unknown(self):
+        self.release(PINGS, FROM_PRICES)
+        self.migrate(POST + "DELETE FROM prices;")
+        self.admin(FORGET_READS)
+        self.restore("0002", said=["come from prices, where migration 0003 has since", "may now exist only in the copy"])
 
     def test_an_unrelated_newer_copy_is_not_named(self):
         self.release(PINGS, "UPDATE pings SET n = 0 WHERE id < 3;")

@@ -150,6 +150,17 @@ class CommandsTest(FleetTest):
         self.ends(0, fleet.run("v2", "dropped", "restore", "users", "--into-existing"))
         self.assertEqual([len(fleet.sql(tenant, "SELECT id FROM users")) for tenant in TENANTS], [0, 1, 1])
 
+    def test_a_restore_that_would_erase_a_moved_value_is_refused_only_in_that_tenant(self) -> None:
+        fleet = self.deployed(m0002_move="-- syzygy:stage post_deploy\nUPDATE users SET email = fax, fax = NULL WHERE id > 0;")
+        fleet.configure("v2", keep_dropped="7d", keep_changed="try")
+        self.ends(0, fleet.run("v2", "migrate", "--post-deploy", "--deployed"))
+        fleet.sql("far", "UPDATE users SET fax = 'later'")
+        refused = self.ends(65, fleet.run("v2", "dropped", "restore", "0002", "--partial"), "come from far.users.fax")
+        self.assertEqual([fleet.sql(tenant, "SELECT email FROM users")[0][0] for tenant in TENANTS], ["A", "A", "far"])
+        for command in re.findall("syzygy dropped restore .*", refused.out):
+            self.ends(0, fleet.follow("v2", command))
+        self.assertEqual(fleet.sql("far", "SELECT email, new_values ->> 'email' FROM users, changed_rows"), [("A", "far")])
+
     def test_a_paused_backfill_does_not_hold_up_the_other_tenants(self) -> None:
         update = "UPDATE users SET email = lower(email) WHERE email <> lower(email);"
         fleet = self.deployed(m0002_lower=f"-- syzygy:stage pre_deploy\n-- syzygy:backfill background\n{update}")

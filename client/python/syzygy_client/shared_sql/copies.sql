@@ -71,12 +71,15 @@ begin
       'waived', coalesce(before -> 'awaited' -> 'waived', '[]') || (request -> 'waived'))))::text);
 end
 
+--- copy has expired
+-- A condition on a `description`.
+to_timestamp(coalesce(case when description ? 'restored' then description -> 'awaited' ->> 'expires_at' end, description ->> 'expires_at')::float8) <= now()
+
 --- expired copies
 -- A subquery for the application in syzygy.request. It is empty while one of its copies is being restored.
 (select oid from {likely own copies} kept
  where description ->> 'application' = current_setting('syzygy.request')::jsonb ->> 'application' and pg_has_role(relowner, 'usage')
-   and to_timestamp(coalesce(case when description ? 'restored' then description -> 'awaited' ->> 'expires_at' end,
-     description ->> 'expires_at')::float8) <= now()
+   and {copy has expired}
    and not exists (select from {likely own copies} other where other.description -> 'application' = kept.description -> 'application'
      and other.description ? 'restore'))
 
@@ -104,8 +107,10 @@ begin
     begin
       name := expired;
       execute format('lock table %s nowait', expired);
-      continue when obj_description(expired, 'pg_class') is null
-        or substr(obj_description(expired, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb ? 'restore';
+      -- Since the list was made, a restore may have begun, or have ended and restarted the retention.
+      continue when not exists (
+        select from (select substr(obj_description(expired, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb) latest (description)
+        where not description ? 'restore' and {copy has expired});
       execute format('drop table %s', expired);
       removed := removed || to_jsonb(name);
     exception when lock_not_available or dependent_objects_still_exist or undefined_table then

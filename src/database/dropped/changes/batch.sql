@@ -1,5 +1,5 @@
--- The body of the function that restores rows for a few milliseconds, from its _position in _queue on, in chunks. Their size
--- follows the time that a chunk takes. It also shrinks when the server rejects a chunk, until the rejected row is alone.
+-- The body of the function that restores rows for a few milliseconds, from its _position in _queue up to `last_place`, in chunks.
+-- Their size follows the time that a chunk takes. It also shrinks when the server rejects a chunk, until the rejected row is alone.
 -- guards.sql has the functions that deal with the application's triggers.
 declare
   batch_time constant interval := '6 ms';
@@ -9,6 +9,7 @@ declare
   chunks_max constant int := 50;  -- more than 64 subtransactions slow down every other session
   began timestamptz := clock_timestamp();
   has_needs boolean := exists (select from {work}_needs);
+  has_holds boolean := exists (select from {work}_held);
   has_guards boolean := exists (select from {work}_refilled);
   usual_role text := current_setting('session_replication_role');
   wanted_role text;
@@ -45,13 +46,13 @@ begin
   set constraints all immediate;
   for chunks in 1 .. chunks_max loop
     chunk_began := clock_timestamp();
-    select * into head from {work}_queue where place = next_place;
+    select * into head from {work}_queue where place = next_place and place <= last_place;
     exit when not found or chunks > 1 and chunk_began > began + batch_time;
 
     select count(*), array_agg(id) filter (where not has_needs or not exists (select from {work}_outcomes done where done.id = ahead.id offset 0))
     into taken, chunk
     from (select id, sum(bytes) over (order by place) - bytes as bytes_before from {work}_queue
-          where place >= next_place and place < next_place + size and phase = head.phase) ahead
+          where place >= next_place and place < least(next_place + size, last_place + 1) and phase = head.phase) ahead
     where bytes_before < chunk_bytes_max;
     chunk_jobs := array[head.job];
     -- Rows that need each other return in one statement, at whose end the constraints are checked.
@@ -74,7 +75,10 @@ begin
     if wanted_role <> current_setting('session_replication_role') then perform set_config('session_replication_role', wanted_role, true); end if;
 
     begin
-      insert into {work}_outcomes select judged, job, judged_as from unnest(chunk_jobs) job, {work}_judge(chunk, job);
+      insert into {work}_outcomes (job, id, outcome, overwritten, is_torn) select * from unnest(chunk_jobs) job, {work}_judge(chunk, job);
+      if has_holds then
+        update {work}_outcomes set outcome = 'source_missing' where id = any (array(select id from {work}_held where id = any (chunk))) and outcome in {due};
+      end if;
       -- No cascade has moved the child of a skipped parent, so a row at its old key is another one.
       if has_needs then
         with recursive orphans (id) as (

@@ -3,7 +3,7 @@
 // The rows never leave the server. Each block is the body of a DO statement that runs under "copy settings", reads JSON
 // from the setting syzygy.request, and leaves unlogged working tables for the next one:
 //
-//   entries -> fold -> statements -> order -> guards -> queue -> stop -> batch, batch, ... -> conflicts
+//   entries -> fold -> statements -> order -> guards -> queue -> stop -> batches [-> holds -> batches]... -> conflicts
 //                                           -> forecast -> conflicts [-> export]
 //
 // In the text, {work} is the prefix of those tables, {chunks} a subquery for the rows of all logs, {returned}, {due},
@@ -19,8 +19,9 @@
 
 namespace syzygy::dropped {
 
-extern const std::string_view kEntriesSql, kSourcesSql, kFoldSql, kStatementsSql, kDefinitionSql, kOrderSql, kGuardsSql,
-    kQueueSql, kStopSql, kBatchSql, kForecastSql, kConflictsSql, kExportSql, kCleanSql;
+extern const std::string_view kEntriesSql, kHeirsSql, kSourcesSql, kMovesSql, kRenumberSql, kFoldSql, kStatementsSql,
+    kDefinitionSql, kOverwritesSql, kOrderSql, kGuardsSql, kQueueSql, kStopSql, kBatchSql, kHoldsSql, kForecastSql,
+    kConflictsSql, kExportSql, kCleanSql;
 
 // `text` without placeholders. `logs` are in the order of request.logs.
 std::string expand_block(std::string_view text, const std::string& work, const std::vector<Copy>& logs = {});

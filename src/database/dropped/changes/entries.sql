@@ -1,10 +1,12 @@
--- Reads the logs and their journals. It reads no table of the application. See blocks.h for the conventions.
+-- Reads the logs and their journals. Of the application's tables, it reads only a restored source (moves.sql). See blocks.h for the conventions.
 --
 -- Creates _entries, in which `earlier` is the journal's outcome, and _periods, with the layout that a table had for a range of them.
--- _later has the entries of newer logs for the same tables, and _triggers the triggers that the restore may fire.
+-- _later has the entries of newer logs for the tables that the migration changed or read, and _triggers the triggers that the restore may fire.
 declare
   request jsonb := current_setting('syzygy.request');
   is_live boolean := request -> 'has_original_oids' = 'true';
+  descriptions jsonb[] := array(
+    select substr(obj_description(log::regclass, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb from jsonb_array_elements_text(request -> 'logs') log);
   journal record;
   newer record;
 begin
@@ -38,30 +40,60 @@ begin
   from (select id, relation, layout, lag(layout) over (partition by relation order by id) as previous from {work}_entries where op = 'L') logged
   where layout is distinct from previous;
 
-  create unlogged table {work}_newer_logs as
-  select name, to_regclass(log) as log, to_regclass(listed.journal) as journal
-  from jsonb_to_recordset(request -> 'newer') listed (name text, log text, journal text)
-  where is_live and request -> 'pass' = '0' and has_table_privilege(to_regclass(log), 'select') and not row_security_active(to_regclass(log));
+  -- A row for each column that a statement names; see "note reads". Version 0.6.0 recorded none. In a log of 0.7.0, Python code can only be recognised
+  -- by the ID of a Django migration, and by reading all that it names.
+  create unlogged table {work}_reads as
+  select dense_rank() over (order by statement::text) as statement, statement -> 'feeds' = 'true' as feeds,
+    statement -> 'is_opaque' = 'true' as is_opaque, statement is null as is_unknown, statement -> 'has_from' = 'true' as has_from,
+    coalesce(statement -> 'is_code' = 'true',
+      about ->> 'migration' ~ '^[[:alpha:]_][[:alnum:]_]*[.]' and statement -> 'feeds' = 'false' and not statement -> 'columns' @> '[{"is_read": false}]') as is_code,
+    statement ? 'inputs' as has_inputs, case when named."table" = statement ->> 'target' then statement -> 'inputs' -> named.name end as inputs, named.*
+  from unnest(descriptions) about
+    left join jsonb_array_elements(about -> 'reads') statement on true
+    left join jsonb_to_recordset(statement -> 'columns') named (relation oid, schema text, "table" text, number int, name text, type text, is_read boolean)
+      on true;
+  analyze {work}_reads;
 
-  create unlogged table {work}_later (log text, relation oid, before jsonb, is_written boolean);
-  for newer in select * from {work}_newer_logs loop
+  -- `erased` has the columns whose old values, other than NULL, have not returned; for a deleted row, it has 0.
+  create unlogged table {work}_later (log text, relation oid, before jsonb, is_written boolean, erased int[]);
+  for newer in
+    select name, to_regclass(log) as log, to_regclass(listed.journal) as journal
+    from jsonb_to_recordset(request -> 'newer') listed (name text, log text, journal text)
+    where is_live and (request -> 'pass' = '0' or request -> 'has_moves' = 'true')
+      and has_table_privilege(to_regclass(log), 'select') and not row_security_active(to_regclass(log))
+  loop
     execute format($later$insert into {work}_later
-      select $1, relation, (select jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) from generate_series(1, cardinality(cells) - 2, 3) i),
-        written.n is not null
-      from (select change.* from %s chunk cross join lateral (%s) change where chunk.entries ~ $2 offset 0) entry
-        left join (select distinct unnest(entries) from %s journal where outcome in {due}) written (n) using (n)
-      where op in ('U', 'D') and relation in (select relation from {work}_periods)$later$,
+      select $1, relation, (
+          select jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) from generate_series(1, cardinality(cells) - 2, 3) i
+          where relation in (select relation from {work}_periods)),
+        is_written is true, case when is_whole then '{}' when op = 'D' then '{0}' else array(
+          select cells[i]::int from generate_series(1, cardinality(cells) - 2, 3) i where cells[i + 1] is not null and cells[i + 1] is distinct from cells[i + 2]) end
+      from (select change.* from %s chunk cross join lateral (%s) change where chunk.entries ~ (chr(10) || '[[]"[UD]",(' || $2 || '),') offset 0) entry
+        left join (
+          select n, bool_or(outcome in {due}), bool_or(outcome in {returned} and outcome <> 'partial') from %s journal, unnest(entries) n group by n
+        ) settled (n, is_written, is_whole) using (n)
+      where op in ('U', 'D') and relation::text ~ ('^(' || $2 || ')$')$later$,
       newer.log, $changes${logged changes}$changes$, coalesce(newer.journal::text, '(select null::text as outcome, null::bigint[] as entries)'))
-    using newer.name, (select format('%s[[]"[UD]",(%s),', chr(10), string_agg(distinct relation::text, '|')) from {work}_periods);
+    using newer.name, (select string_agg(pattern, '|') from (
+      select relation::text from {work}_periods union select case when is_unknown or is_opaque then '[0-9]+' else relation::text end from {work}_reads
+    ) tables (pattern));
   end loop;
   analyze {work}_later;
 
-  create unlogged table {work}_changed_sources (log text, tables text);
-  if is_live then {sources}; else
+  create unlogged table {work}_moves (relation oid, number text, object text, source_relation oid, source_number text, source_object text,
+    logged_number int, copy text, is_in_row boolean, is_shown boolean, missing bigint);
+  if is_live then
+    {heirs};
+    {sources};
+    {moves};
+    {renumber};
+    drop table {work}_losses, {work}_heirs, {work}_written, {work}_traced;
+  else
     create unlogged table {work}_derived (relation oid, number text, source int);
     create unlogged table {work}_named (heir oid, attnum int2);
-    create unlogged table {work}_lost (source int, object text, copy text, is_present boolean, addition text, is_unkept boolean);
+    create unlogged table {work}_lost (source int, relation oid, number int, object text, copy text, is_present boolean, addition text, is_unkept boolean);
   end if;
+  analyze {work}_moves;
 
   -- A trigger reaches the logged tables that its code names, directly or through the triggers of the tables that it names.
   create unlogged table {work}_triggers as
@@ -86,6 +118,8 @@ begin
 
   perform set_config('syzygy.result', jsonb_build_object(
     'resumes', exists (select from {work}_journaled where outcome in {returned}),
+    'has_overwritten', exists (select from {work}_entries, jsonb_each(after) where earlier in {due} and value <> 'null' and before -> key is distinct from value),
+    'has_moves', exists (select from {work}_moves where is_shown and (copy is not null or not is_in_row or request -> 'partial' = 'true')),
     'relies_on_triggers', exists (select from {work}_journaled where outcome = 'left_to_trigger'))::text, true);
-  drop table {work}_journaled, {work}_newer_logs;
+  drop table {work}_journaled, {work}_reads;
 end

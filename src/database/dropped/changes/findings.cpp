@@ -17,6 +17,10 @@ where source in (select source from {work}_derived join {work}_forms using (rela
   where job in (select job from {work}_outcomes where outcome = 'source_dropped'))
 order by source)sql";
 
+constexpr std::string_view kMissingSourcesQuery = R"sql(select /* syzygy */ source_object,
+  string_agg(distinct object, ', ' order by object), copy, max(missing), bool_and(is_in_row)
+from {work}_moves where missing > 0 group by copy, source_object order by length(copy) desc, copy desc, 1)sql";
+
 constexpr std::string_view kConflictsQuery = R"sql(select /* syzygy */ table_name, index_name, count(*),
   min(key) || ' ' || array_to_string((array_agg(value order by length(value), value))[:10], ', ') || case when count(*) > 10 then ', ...' else '' end
 from (select distinct table_name, index_name, holder, key, holder ->> identity[1] as value
@@ -35,12 +39,14 @@ db::Sql<Findings> read_findings(CopySession& session, const std::string& work) {
   const auto rows_of = [&](std::string_view query) { return session.db().query(expand_block(query, work)); };
   const db::Rows inserted = SYZYGY_TRY(rows_of(kInsertedQuery));
   const db::Rows lost = SYZYGY_TRY(rows_of(kLostQuery));
+  const db::Rows missing = SYZYGY_TRY(rows_of(kMissingSourcesQuery));
   const db::Rows conflicts = SYZYGY_TRY(rows_of(kConflictsQuery));
   const db::Rows removals = SYZYGY_TRY(rows_of(kRemovalsQuery));
   const db::Rows detachable = SYZYGY_TRY(rows_of(kDetachableQuery));
   Findings found;
   for (const db::Row& row : inserted) found.inserted.push_back({row[0], count_in(row[1])});
   for (const db::Row& row : lost) found.lost.push_back({row[0], row[1], row[2] == "t", row[3], row[4] == "t"});
+  for (const db::Row& row : missing) found.missing.push_back({row[0], row[1], row[2], count_in(row[3]), row[4] == "t"});
   for (const db::Row& row : conflicts) found.conflicts.push_back({row[0], row[1], count_in(row[2]), row[3]});
   for (const db::Row& row : removals) found.removals.push_back(row[0]);
   found.can_detach = detachable.front().front() == "t";

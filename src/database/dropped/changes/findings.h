@@ -23,10 +23,13 @@ struct LostSource {
   bool is_unkept = false;   // it exists, but the migration has deleted or overwritten values of it in a gap
 };
 
-// A newer change log that has overwritten or deleted what values of the migration may have come from.
-struct ChangedSource {
-  std::string log;
-  std::string tables;  // "prices, users"
+// A column or table that values of the migration may have come from, and that cannot return in all of its rows.
+struct MissingSource {
+  std::string object;        // "guests.prefs"
+  std::string destinations;  // "badges.phone, badges.fax"
+  std::string copy;          // the newer log or the restored copy that has those rows; empty: the migration's own logs
+  std::uint64_t rows = 0;
+  bool is_in_row = false;  // each value has stayed in its row
 };
 
 // Rows that hold unique values which missing rows need.
@@ -40,6 +43,7 @@ struct Conflict {
 struct Findings {
   std::vector<NamedCount> inserted;  // by table
   std::vector<LostSource> lost;
+  std::vector<MissingSource> missing;  // the newest copy first
   std::vector<Conflict> conflicts;
   std::vector<std::string> removals;  // statements that delete those conflicting rows whose loss is none
   bool can_detach = false;            // --partial would return a row without its reference to a deleted one

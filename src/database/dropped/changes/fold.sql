@@ -3,11 +3,12 @@
 -- Creates _forms, with each layout that a table had during the migration, and _nets. There, `before` and `after` map the numbers of the
 -- key's columns and of the changed columns to their text. A deleted row has all of its columns, and no `after`.
 -- _cascaded has the old values of each column that ON UPDATE CASCADE may bring back, _insertions the rows that the migration has added,
--- and _newer the number of rows that each newer log has too. _left lists the entries that are newly left to a trigger.
+-- and _overlaps the rows that a newer log has too. _left lists the entries that are newly left to a trigger.
 declare
   request jsonb := current_setting('syzygy.request');
   is_export boolean := request ->> 'mode' = 'export';
   reached oid[] := array(select distinct unnest(reaches) from {work}_triggers);
+  sources oid[] := array(select source_relation from {work}_moves where copy is null and not is_in_row);
 begin
   -- A partition numbers its columns differently from the root, which is the table that was logged.
   create unlogged table {work}_cascades as
@@ -27,9 +28,10 @@ begin
   create index on {work}_cascaded using hash (value);
   analyze {work}_cascaded;
 
-  -- A row that has returned matters only if a trigger can change it, or if the restore of a newer log has.
+  -- A row that has returned matters only if a trigger can change it, if the restore of a newer log has, or if it may still lack the source of a move.
   delete from {work}_entries
-  where earlier in {returned} and not is_export and relation <> all (reached) and relation not in (select relation from {work}_later);
+  where earlier in {returned} and not is_export and relation <> all (reached) and relation not in (select relation from {work}_later)
+    and not (earlier = 'partial' and relation = any (sources));
 
   -- What a trigger has updated, the restore's triggers update again. Writing the kept value as well would undo that change twice.
   create unlogged table {work}_left as
@@ -161,18 +163,18 @@ begin
   -- The restore of a newer log may have brought the migration's values back, so those rows are judged again.
   create unlogged table {work}_overlaps as
   with later as materialized (
-    select distinct log, form, is_written, (select jsonb_object_agg(number, before -> number) from unnest(identity) number) as key
+    select distinct log, form, is_written, erased, (select jsonb_object_agg(number, before -> number) from unnest(identity) number) as key
     from {work}_later join {work}_forms using (relation))
-  select log, id, is_written
+  select log, id, is_written, erased
   from later join (select id, form, coalesce(after, before) - others as key from {work}_nets join {work}_forms using (form)) net using (form, key);
-  create unlogged table {work}_newer as select log, count(distinct id) as row_count from {work}_overlaps group by log;
-  update {work}_nets set earlier = null where earlier in {provisional} and id in (select id from {work}_overlaps where is_written);
+  update {work}_nets set earlier = null where request -> 'pass' = '0' and earlier in {provisional} and id in (select id from {work}_overlaps where is_written);
   delete from {work}_nets net where earlier in {returned} and not is_export
-    and not (after is null and form in (select form from {work}_forms where relation = any (reached)));
+    and not (after is null and form in (select form from {work}_forms where relation = any (reached)))
+    and not (earlier = 'partial' and form in (select form from {work}_forms where relation = any (sources)));
   update {work}_nets set verdict = earlier where earlier is not null;
   create index on {work}_nets (job, id);
   analyze {work}_nets (id, job, form, verdict);
 
   drop view {work}_events;
-  drop table {work}_cascades, {work}_entries, {work}_periods, {work}_later, {work}_overlaps, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
+  drop table {work}_cascades, {work}_entries, {work}_periods, {work}_later, {work}_links, {work}_repeated, {work}_chains, {work}_inserted;
 end

@@ -3,7 +3,7 @@ declare
   task record;
 begin
   for task in select job, judgement from {work}_jobs where judgement is not null loop
-    execute format('insert /* syzygy */ into {work}_outcomes select id, %s, outcome from (%s) judged (id, outcome)', task.job, task.judgement);
+    execute format('insert /* syzygy */ into {work}_outcomes (job, id, outcome, overwritten, is_torn) select %s, * from (%s) judged', task.job, task.judgement);
   end loop;
   analyze {work}_outcomes;
 
@@ -17,4 +17,7 @@ begin
     union select child.id from orphans cross join lateral (select id from {work}_needs where needed = orphans.id and is_parent offset 0) child)
   update {work}_outcomes set outcome = 'parent_skipped' where id in (table orphans) and not is_earlier
     and (outcome in {due} or outcome = 'already_back' and job in (select job from {work}_jobs where key_follows_parent));
+
+  {holds};
+  update {work}_outcomes set outcome = 'source_missing' where id in (table {work}_held) and outcome in {due} and not is_earlier;
 end

@@ -22,6 +22,9 @@ inline constexpr RowOutcome kPartial{.name = "partial",
                                      .is_provisional = true};
 inline constexpr RowOutcome kWrittenLater{"written_later", "skipped: a changed value was written again later"};
 inline constexpr RowOutcome kLeftToTrigger{"left_to_trigger", "skipped: a trigger maintains the changed value"};
+inline constexpr RowOutcome kSourceMissing{.name = "source_missing",
+                                           .text = "skipped: a value may be the last copy of one that cannot return",
+                                           .is_obstacle = true};
 
 inline constexpr std::array kRowOutcomes{
     RowOutcome{.name = "restored", .text = "restored", .is_back = true, .is_written = true},
@@ -47,6 +50,7 @@ inline constexpr std::array kRowOutcomes{
     RowOutcome{.name = "source_dropped",
                .text = "skipped: a value may be the last copy of one that was dropped",
                .is_obstacle = true},
+    kSourceMissing,
     RowOutcome{
         .name = "column_changed", .text = "skipped: a column was retyped, replaced or dropped", .is_obstacle = true},
     RowOutcome{.name = "table_dropped", .text = "skipped: the table was dropped", .is_obstacle = true},

@@ -25,12 +25,24 @@ begin
   perform set_config(name, 'on', true) from unnest(array['enable_seqscan', 'enable_hashjoin', 'enable_mergejoin']) name;
   analyze {work}_waves;
 
+  -- The rows that hold moved values return in a later stage, before which holds.sql checks their sources again: a forecast sees neither a rejection nor a
+  -- later write. Those in a table that is itself a source have stage 1, and the others stage 2. A row that another one needs cannot wait. One that is
+  -- left to a trigger must, because it follows its cause.
+  create unlogged table {work}_stages as
+  select id, max(stage) as stage from (
+    select id, case when relation in (select source_relation from {work}_moves where copy is null and not is_in_row) then 1 else 2 end
+    from (select distinct relation, number from {work}_moves where is_shown and not (is_in_row and copy is null)) move
+      join {work}_forms using (relation) join {work}_nets net using (form) where {overwrites}
+    union all select id, 2 from {work}_nets where is_left and exists (select from {work}_moves)) waiting (id, stage)
+  where not exists (select from {work}_needs where needed = waiting.id) group by id;
+  analyze {work}_stages;
+
   -- The rows of one phase, which packs depth, wave and job, can return in one statement. A trigger that fires may undo its own effect,
   -- so its cause comes first. The latest change comes first, which satisfies most constraints that _needs does not cover;
   -- every second pass tries the opposite.
   create unlogged table {work}_queue as
-  select row_number() over (order by phase, turn) as place, phase, id, job, bytes
-  from {work}_nets net left join {work}_waves using (id)
+  select row_number() over (order by stage nulls first, phase, turn) as place, stage, phase, id, job, bytes
+  from {work}_nets net left join {work}_waves using (id) left join {work}_stages using (id)
     cross join lateral (
       select case when request -> 'allows_triggers' = 'true' then depth else 0 end::bigint as round,
         case when waiting is null then 0
@@ -42,10 +54,11 @@ begin
   create index on {work}_queue (place);
   if exists (select from {work}_needs) then create index on {work}_queue (id); end if;
   analyze {work}_queue (place, id);
-  drop table {work}_waves;
+  drop table {work}_waves, {work}_stages;
   create unlogged table {work}_position as select 0::bigint as passed, null::int as chunk_size, null::text as rewind;
 
-  execute format('create function {work}_judge(bigint[], int) returns table (judged bigint, judged_as text) language plpgsql as %L', (
+  execute format('create function {work}_judge(bigint[], int) returns table (judged bigint, judged_as text, judged_values int, judged_torn boolean)
+    language plpgsql as %L', (
     select concat('begin ', string_agg(format('if $2 = %s then return query /* syzygy */ %s; end if;', job, judgement), ' '), ' end')
     from {work}_jobs where judgement is not null));
   execute format('create function {work}_write(bigint[], int[]) returns table (written bigint, written_exactly boolean) language plpgsql as %L', (
@@ -57,7 +70,7 @@ begin
       %s end if; end$$,
       string_agg(format('elsif $2[1] = %s then return query with /* syzygy */ job_%1$s as (%s) %s;', job, change, comparison), ' '))
     from {work}_jobs where change is not null));
-  create function {work}_batch(silent_jobs int[], journals jsonb, is_partial boolean) returns void language plpgsql
+  create function {work}_batch(silent_jobs int[], journals jsonb, is_partial boolean, last_place bigint) returns void language plpgsql
     set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_bitmapscan = off set plan_cache_mode = force_generic_plan
     as $batch$ {batch} $batch$;
 

@@ -48,10 +48,20 @@ constexpr std::string_view kMissingQuery = R"sql(select /* syzygy */ id >> 48, c
 where outcome not in {returned} and (job % 2 = 1 or outcome in {obstacles}) group by 1)sql";
 
 constexpr std::string_view kNewerQuery =
-    "select /* syzygy */ log, row_count from {work}_newer order by length(log) desc, log desc";
+    "select /* syzygy */ log, count(distinct id) from {work}_overlaps group by log order by length(log) desc, log desc";
 
-constexpr std::string_view kChangedSourcesQuery =
-    "select /* syzygy */ log, tables from {work}_changed_sources order by length(log) desc, log desc";
+constexpr std::string_view kOverwrittenQuery =
+    "select /* syzygy */ coalesce(sum(overwritten), 0) from {work}_outcomes where outcome in {due}";
+
+constexpr std::string_view kLeftOutQuery = R"sql(select /* syzygy */ object, count(*)
+from {work}_lost join {work}_forms using (relation) join {work}_nets using (form) join {work}_outcomes using (job, id)
+where number::text = any (dropped) and not is_unkept and after is null and before ->> number::text is not null
+  and outcome in {due} and not is_earlier
+group by 1)sql";
+
+// The last place in the queue before each stage.
+constexpr std::string_view kStagesQuery =
+    "select /* syzygy */ min(place) - 1 from {work}_queue where stage is not null group by stage order by 1";
 
 constexpr std::string_view kSilencedQuery = R"sql(select /* syzygy */ distinct tgname || ' on ' || table_name
 from {work}_triggers join {work}_forms using (relation) where is_silenced)sql";
@@ -68,7 +78,9 @@ class ChangeRestore {
   ChangeRestore(CopySession& session, const std::vector<Copy>& copies, std::vector<Copy> logs,
                 const RestoreOptions& options)
       : session_(session),
+        copies_(copies),
         logs_(std::move(logs)),
+        was_interrupted_(std::ranges::any_of(logs_, [](const Copy& log) { return log.restore.has_value(); })),
         surroundings_(surroundings_of(copies, logs_)),
         options_(options),
         work_(staging_table(logs_.front())) {}
@@ -79,8 +91,13 @@ class ChangeRestore {
       // The mark would keep every copy from expiring.
       const bool is_refused =
           done.error().reason == "RESTORE_FIRES_TRIGGERS" || done.error().code == ErrorCode::kPermissionDenied;
-      if (is_refused) static_cast<void>(mark("end the restore", std::nullopt));
+      if (is_refused)
+        static_cast<void>(mark("end the restore", std::nullopt, false, [&] { return keep_overwritten(); }));
       return std::unexpected(done.error());
+    }
+    if (result_.is_refused) {
+      SYZYGY_TRY(mark("end the restore", std::nullopt));
+      return result_;
     }
     SYZYGY_TRY(
         mark("end the restore", std::nullopt, result_.resumes || result_.returned() > 0, [&] { return conclude(); }));
@@ -88,16 +105,23 @@ class ChangeRestore {
   }
 
   Result<ChangesRestored> forecast() {
+    Tally tally;
     const auto compare = [&]() -> db::Sql<void> {
-      SYZYGY_TRY(plan("forecast", {kOrderSql, kForecastSql}));
-      result_.counts.clear();
-      const auto outcomes = SYZYGY_TRY(read(kOutcomesQuery));
-      add_outcomes(outcomes);
+      SYZYGY_TRY(read_entries("forecast"));
+      SYZYGY_TRY(plan({kOrderSql, kForecastSql}));
+      tally = SYZYGY_TRY(read_tally());
       result_.found = SYZYGY_TRY(read_findings(session_, work_));
       return {};
     };
     SYZYGY_TRY(inspect("compare the copy with the tables", compare));
     SYZYGY_TRY(jobs_without_triggers());
+    add_outcomes(tally.outcomes);
+    result_.is_refused = result_.rows_with(kSourceMissing) > 0 && !continues_overwriting();
+    if (result_.is_refused) {
+      std::erase_if(result_.counts, [](const OutcomeCount& count) { return count.outcome.is_back; });
+    } else {
+      add_values(tally);
+    }
     return result_;
   }
 
@@ -107,7 +131,8 @@ class ChangeRestore {
     if (found.front()[1] == "t")
       return refusal("RESTORE_EXISTS", escape_controls(destination_) + " already exists; pass another name to --as");
     const auto create = [&]() -> db::Sql<void> {
-      SYZYGY_TRY(plan("export", {}));
+      SYZYGY_TRY(read_entries("export"));
+      SYZYGY_TRY(plan({}));
       if (!options_.dry_run) SYZYGY_TRY(run_block(kExportSql));
       const auto rows = SYZYGY_TRY(read("select (select count(*) from {work}_nets) + count(*) from {work}_insertions"));
       result_.exported = count_in(rows.front().front());
@@ -119,6 +144,13 @@ class ChangeRestore {
 
  private:
   using Work = std::function<db::Sql<void>()>;
+
+  // Of a pass or a forecast. It is added to the result once its transaction can no longer be repeated.
+  struct Tally {
+    db::Rows outcomes;
+    db::Rows left_out;
+    std::uint64_t overwritten = 0;
+  };
 
   db::Sql<void> run_block(std::string_view block) {
     return session_.execute(db::as_do_block(expand_block(block, work_, logs_)));
@@ -166,14 +198,34 @@ class ChangeRestore {
     return {};
   }
 
-  db::Sql<void> conclude() {
+  // An interrupted run has overwritten values, and so has not restarted the retention. Their sources must still return,
+  // so this run is not refused.
+  [[nodiscard]] bool continues_overwriting() const { return was_interrupted_ && has_overwritten_earlier_; }
+
+  // In the transaction that removes the marks, which have kept the logs from expiring until then.
+  db::Sql<void> keep_overwritten() {
+    if (result_.overwritten == 0 && !has_uncounted_batches_ && !continues_overwriting()) return {};
+    result_.kept_until.reset();
+    for (const Copy& log : logs_) {
+      const Instant expiry = SYZYGY_TRY(restart_retention(session_, log));
+      result_.kept_until = std::min(expiry, result_.kept_until.value_or(expiry));
+    }
+    return {};
+  }
+
+  db::Sql<void> check_sources() {
     SYZYGY_TRY(db::set_request(session_.db(), request("restore")));
+    return run_block(kHoldsSql);
+  }
+
+  db::Sql<void> conclude() {
+    SYZYGY_TRY(check_sources());
     result_.found = SYZYGY_TRY(read_findings(session_, work_));
     std::vector<std::uint64_t> missing(logs_.size());
     const auto counted = SYZYGY_TRY(read(kMissingQuery));
     for (const db::Row& row : counted) missing.at(count_in(row[0]) - 1) = count_in(row[1]);
     for (std::size_t i = 0; i < logs_.size(); ++i) SYZYGY_TRY(write_missing_rows(session_, logs_[i], missing[i]));
-    return {};
+    return keep_overwritten();
   }
 
   [[nodiscard]] boost::json::array journals() const {
@@ -191,6 +243,8 @@ class ChangeRestore {
                    {"journals", journals()},
                    {"has_original_oids", std::ranges::all_of(logs_, &Copy::has_original_oids)},
                    {"partial", options_.is_partial},
+                   {"overwrites", options_.overwrites},
+                   {"has_moves", has_moves_},
                    {"allows_triggers", options_.allows_triggers},
                    {"pass", pass_},
                    {"schema", session_.options().schema},
@@ -198,21 +252,26 @@ class ChangeRestore {
     return boost::json::serialize(fields);
   }
 
-  db::Sql<void> plan(const char* mode, std::initializer_list<std::string_view> further_blocks) {
+  db::Sql<void> read_entries(const char* mode) {
     SYZYGY_TRY(db::set_request(session_.db(), request(mode)));
     SYZYGY_TRY(run_block(kCleanSql));
-    const auto journaled = SYZYGY_TRY(result_of_block(kEntriesSql));
+    const auto found = SYZYGY_TRY(result_of_block(kEntriesSql));
+    relies_on_triggers_ = found.at("relies_on_triggers").as_bool();
+    if (pass_ > 0) return {};
+    result_.resumes = found.at("resumes").as_bool();
+    has_overwritten_earlier_ = found.at("has_overwritten").as_bool();
+    has_moves_ = found.at("has_moves").as_bool();
+    return {};
+  }
+
+  // REQUIRES: read_entries() in the same transaction.
+  db::Sql<void> plan(std::initializer_list<std::string_view> further_blocks) {
     for (const std::string_view block : {kFoldSql, kStatementsSql}) SYZYGY_TRY(run_block(block));
     for (const std::string_view block : further_blocks) SYZYGY_TRY(run_block(block));
-    relies_on_triggers_ = journaled.at("relies_on_triggers").as_bool();
     if (pass_ == 0) {
-      result_.resumes = journaled.at("resumes").as_bool();
       const auto newer = SYZYGY_TRY(read(kNewerQuery));
       result_.newer.clear();
       for (const db::Row& row : newer) result_.newer.push_back({row[0], count_in(row[1])});
-      const auto sources = SYZYGY_TRY(read(kChangedSourcesQuery));
-      result_.changed_sources.clear();
-      for (const db::Row& row : sources) result_.changed_sources.push_back({row[0], row[1]});
     }
     const auto writes = SYZYGY_TRY(read(kWritesQuery));
     jobs_.clear();
@@ -266,11 +325,33 @@ class ChangeRestore {
     return stopped.at("has_stopped").as_bool();
   }
 
+  [[nodiscard]] bool needs_forecast() const {
+    return has_moves_ && !has_forecast_ && !options_.overwrites && !continues_overwriting();
+  }
+
+  // Sets result_.is_refused if the restore would erase moved values.
+  Result<void> forecast_moves() {
+    std::vector<Copy> logs = logs_;
+    for (Copy& log : logs) log.restore.reset();
+    ChangesRestored expected = SYZYGY_TRY(ChangeRestore(session_, copies_, std::move(logs), options_).forecast());
+    if (expected.is_refused) result_ = std::move(expected);
+    has_forecast_ = true;
+    return {};
+  }
+
   // Returns jobs_without_triggers(). A refusal comes before anything is stopped.
   Result<std::string> prepare_pass() {
+    const auto plan_pass = [&]() -> db::Sql<void> {
+      SYZYGY_TRY(read_entries("restore"));
+      return needs_forecast() ? run_block(kCleanSql) : plan({kOrderSql, kGuardsSql, kQueueSql});
+    };
     for (;;) {
-      SYZYGY_TRY(
-          while_holding_logs("read the copy", [&] { return plan("restore", {kOrderSql, kGuardsSql, kQueueSql}); }));
+      SYZYGY_TRY(while_holding_logs("read the copy", plan_pass));
+      if (needs_forecast()) {
+        SYZYGY_TRY(forecast_moves());
+        if (result_.is_refused) return "{}";
+        continue;
+      }
       std::string silent_jobs = SYZYGY_TRY(jobs_without_triggers());
       const bool is_outdated = SYZYGY_TRY(stop_unfinished_steps());
       if (!is_outdated) return silent_jobs;
@@ -280,44 +361,76 @@ class ChangeRestore {
   Result<void> run_passes(const std::function<void(double)>& on_batch) {
     for (; pass_ < kPassesMax; ++pass_) {
       const std::string silent_jobs = SYZYGY_TRY(prepare_pass());
+      if (result_.is_refused) break;
       SYZYGY_KILL_POINT("restore.planned");
-      SYZYGY_TRY(run_batches(silent_jobs, on_batch));
-      db::Rows outcomes;
-      const auto read_outcomes = [&]() -> db::Sql<void> {
-        outcomes = SYZYGY_TRY(read(kOutcomesQuery));
+      has_uncounted_batches_ = true;
+      SYZYGY_TRY(run_queue(silent_jobs, on_batch));
+      Tally tally;
+      const auto count_rows = [&]() -> db::Sql<void> {
+        tally = SYZYGY_TRY(read_tally());
         const auto silenced = SYZYGY_TRY(read(kSilencedQuery));
         for (const db::Row& row : silenced) result_.silenced.insert(row[0]);
         return {};
       };
-      SYZYGY_TRY(while_holding_logs("count the restored rows", read_outcomes));
+      SYZYGY_TRY(while_holding_logs("count the restored rows", count_rows));
       const std::uint64_t returned_before = result_.returned();
-      add_outcomes(outcomes);
+      add_outcomes(tally.outcomes);
+      add_values(tally);
+      has_uncounted_batches_ = false;
       if (result_.skipped() == 0 || result_.returned() == returned_before) break;
     }
     return {};
   }
 
-  // A batch is sent together with its COMMIT, so that no row stays locked for a round trip.
-  Result<void> run_batches(const std::string& silent_jobs, const std::function<void(double)>& on_batch) {
-    const std::string call =
-        fmt::format("select /* syzygy */ {}_batch({}, {}, {})", work_, db::quoted_literal(silent_jobs),
-                    db::quoted_literal(boost::json::serialize(journals())), options_.is_partial);
+  // The sources of moves return first, and are checked before a moved value is overwritten.
+  Result<void> run_queue(const std::string& silent_jobs, const std::function<void(double)>& on_batch) {
     std::uint64_t total = 0;
     for (const auto& [number, job] : jobs_) total += job.rows;
-    for (std::uint64_t done = 0; done < total;) {
+    const auto show = [&](std::uint64_t done) { on_batch(static_cast<double>(done) / static_cast<double>(total)); };
+    db::Rows stages;
+    if (has_moves_) stages = SYZYGY_TRY(session_.read("read the order of the rows", expand_block(kStagesQuery, work_)));
+    for (const db::Row& stage : stages) {
+      SYZYGY_TRY(run_batches(silent_jobs, count_in(stage.front()), show));
+      SYZYGY_TRY(while_holding_logs("check the sources of moved values", [&] { return check_sources(); }));
+      SYZYGY_KILL_POINT("restore.checked");
+    }
+    return run_batches(silent_jobs, total, show);
+  }
+
+  // A batch is sent together with its COMMIT, so that no row stays locked for a round trip.
+  Result<void> run_batches(const std::string& silent_jobs, std::uint64_t last_place,
+                           const std::function<void(std::uint64_t done)>& on_batch) {
+    const std::string call =
+        fmt::format("select /* syzygy */ {}_batch({}, {}, {}, {})", work_, db::quoted_literal(silent_jobs),
+                    db::quoted_literal(boost::json::serialize(journals())), options_.is_partial, last_place);
+    for (std::uint64_t done = 0; done < last_place;) {
       const auto restore_batch = [&]() -> db::Sql<void> {
         const auto position = SYZYGY_TRY(session_.db().query("select max(passed) from " + work_ + "_position"));
         done = count_in(position.front().front());
-        if (done >= total) return {};
+        if (done >= last_place) return {};
         SYZYGY_TRY(session_.execute(kChangeBatchSettings));
         SYZYGY_TRY(session_.use_application_path());
         return session_.execute(call);
       };
       SYZYGY_TRY(while_holding_logs("restore a batch of rows", restore_batch));
       SYZYGY_KILL_POINT("restore.advanced");
-      on_batch(static_cast<double>(done) / static_cast<double>(total));
+      on_batch(done);
     }
     return {};
+  }
+
+  db::Sql<Tally> read_tally() {
+    Tally tally;
+    tally.outcomes = SYZYGY_TRY(read(kOutcomesQuery));
+    tally.left_out = SYZYGY_TRY(read(kLeftOutQuery));
+    const auto overwritten = SYZYGY_TRY(read(kOverwrittenQuery));
+    tally.overwritten = count_in(overwritten.front().front());
+    return tally;
+  }
+
+  void add_values(const Tally& tally) {
+    result_.overwritten += tally.overwritten;
+    for (const db::Row& row : tally.left_out) result_.left_out[row[0]] += count_in(row[1]);
   }
 
   // A pass judges the rows again that the previous one has skipped.
@@ -341,13 +454,19 @@ class ChangeRestore {
   }
 
   CopySession& session_;
+  const std::vector<Copy>& copies_;
   std::vector<Copy> logs_;  // with the marks that the database has
+  const bool was_interrupted_;
   boost::json::object surroundings_;
   const RestoreOptions& options_;
   std::string work_;
   std::string destination_;
   int pass_ = 0;
   bool relies_on_triggers_ = false;
+  bool has_overwritten_earlier_ = true;  // until the journals say otherwise
+  bool has_uncounted_batches_ = false;
+  bool has_moves_ = false;  // that could make this run refuse
+  bool has_forecast_ = false;
   std::map<std::string, RestoreJob> jobs_;  // of the current pass, by number
   ChangesRestored result_;
 };

@@ -2,10 +2,14 @@
 //
 // Each batch commits with a note of its rows in the log's journal, and every run begins by folding the entries that no
 // journal lists. So the same call continues after any interruption, and never touches a row that has returned.
+//
+// It destroys nothing: it only overwrites a value that equals the log's, and then restarts the log's retention.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,12 +34,15 @@ struct ChangesRestored {
   std::uint64_t exported = 0;        // the rows of the table of --as
   bool resumes = false;              // an earlier run has returned rows
   bool has_updates = false;
-  Findings found;                  // none for --as
-  std::vector<NamedCount> newer;   // the newer change logs that have some of the same rows
-  std::set<std::string> silenced;  // the triggers that were disabled: "add_profile on accounts"
-  std::string stopped_backfill;    // the ID of the unfinished backfill that wrote a log
-  bool has_stopped_loop = false;   // likewise, a ForEachRow of Django
-  std::vector<ChangedSource> changed_sources;
+  Findings found;                     // none for --as
+  std::vector<NamedCount> newer;      // the newer change logs that have some of the same rows
+  std::set<std::string> silenced;     // the triggers that were disabled: "add_profile on accounts"
+  std::string stopped_backfill;       // the ID of the unfinished backfill that wrote a log
+  bool has_stopped_loop = false;      // likewise, a ForEachRow of Django
+  bool is_refused = false;            // it would erase moved values; `counts` is a forecast of the skipped rows
+  std::uint64_t overwritten = 0;      // by this run: the migration's values, other than NULL
+  std::optional<Instant> kept_until;  // the logs' new expiry, if this run or the interrupted one has overwritten any
+  std::map<std::string, std::uint64_t> left_out;  // by dropped column: the deleted rows that return without its value
 
   [[nodiscard]] std::uint64_t returned() const;
   [[nodiscard]] std::uint64_t skipped() const;

@@ -1,71 +1,39 @@
--- Part of entries.sql: finds what has become of the columns that the migration changed or read.
+-- Part of entries.sql: finds the columns that may hold the last copy of a value, because the source of that value is gone.
 --
--- A column that was widened, or dropped and brought back, has an heir. The entries and layouts are rewritten as if it had always been that one.
--- _lost has the columns and tables that are gone, and _derived the written columns whose values may have come from one of them.
--- _named has the columns that the migration's statements name, and _changed_sources the newer logs that have changed a source.
+-- A restore only overwrites values that its log has, and then restarts the log's retention. So a source that these rules miss costs no data, but
+-- takes values out of the application's tables. A source that they suspect wrongly makes the restore skip rows (`source_dropped`).
+-- moves.sql has the rules for a source that still exists.
+--
+-- A column or a table is lost (_lost) in these cases. The number 0 stands for a table's rows.
+--
+--   1. It was dropped, emptied or replaced, by this migration or since, and has not been restored.
+--        ALTER TABLE pings DROP body;    TRUNCATE prices;
+--   2. The migration changed it, and it has since been converted to a type that the old values may not fit.
+--        UPDATE pings SET n = 0;    and later    ALTER TABLE pings ALTER n TYPE boolean USING n > 0;
+--   3. The migration deleted its rows in a gap, or read it in one statement and overwrote it in a gap in another.
+--        UPDATE pings SET n = amount FROM prices ...;    DELETE FROM prices;    if a price was too large to keep
+--
+-- A column to which the migration gave values other than NULL is derived (_derived) from a lost source in these cases. Its values vary unless several
+-- rows all got the same one, which is taken for a constant.
+--
+--   4. A statement that names the column reads the source, also in a condition, a view or a function.
+--        UPDATE pings SET raw = convert_to(body, 'UTF8');    UPDATE pings SET n = 0 WHERE body = '';
+--   5. A statement names the column, and another one that can pass values on reads the source.
+--        CREATE TEMP TABLE staged AS SELECT * FROM prices;    UPDATE pings SET n = amount FROM staged ...;
+--   6. Its values vary, and such a statement may read what it does not name. Every lost source counts then.
+--        UPDATE pings SET doc = to_jsonb(pings);    EXECUTE format(...);
+--   7. Its values vary, and no statement names it. Every source that is read counts then, and any in a table that the migration changed.
+--        UPDATE pings SET state = 'done';    if a trigger copies `body` to `raw`
+--   8. Its values vary, and the log has no reads, as for Python code that could not be followed, or from version 0.6.0. Every lost source counts.
+--
+-- No column is derived from itself. Every UPDATE names its own table, so a column is derived from other rows of that table only if its values vary.
+--
+-- Rules 4 to 8 also trace two kinds of source that are not lost, for moves.sql: what a newer log has erased, and what was dropped and restored.
+-- The results are in _traced, with the name of that log or copy.
 declare
-  renewal record;
-  has_reads boolean;
-  descriptions jsonb[] := array(
-    select substr(obj_description(log::regclass, 'pg_class'), length('syzygy:copy 1 ') + 1)::jsonb from jsonb_array_elements_text(request -> 'logs') log);
+  has_reads boolean := not exists (select from {work}_reads where is_unknown);
 begin
-  -- The copies that have been taken since. The number 0 is a whole table.
-  create unlogged table {work}_losses as
-  select * from jsonb_to_recordset(request -> 'losses')
-    listed (relation oid, number int, name text, table_sql text, object text, copy text, loss text, is_restored boolean);
-
-  -- See "note reads". Earlier versions did not record them.
-  create unlogged table {work}_reads as
-  select dense_rank() over (order by statement::text) as statement, statement -> 'feeds' = 'true' as feeds,
-    statement -> 'is_opaque' = 'true' as is_opaque, statement is null as is_unknown, named.*
-  from unnest(descriptions) about
-    left join jsonb_array_elements(about -> 'reads') statement on true
-    left join jsonb_to_recordset(statement -> 'columns') named (relation oid, schema text, "table" text, number int, name text, type text, is_read boolean)
-      on true;
-  has_reads := not exists (select from {work}_reads where is_unknown);
-
-  create unlogged table {work}_heirs as
-  with kept as (
-    select relation, layout ->> 'schema' as schema, layout ->> 'table' as "table", number::int, about ->> 0 as name, about ->> 1 as type
-    from {work}_periods, jsonb_each(layout -> 'columns') listed (number, about)
-    union select relation, schema, "table", number, name, type from {work}_reads where relation is not null),
-  located as materialized (
-    select row_number() over () as id, kept.*, heir, loss.loss, loss.is_restored, live.attnum, live.atthasmissing,
-      format_type(live.atttypid, live.atttypmod) as live_type, heir = kept.relation and live.attnum = kept.number as is_itself
-    from kept cross join lateral (
-        select coalesce((select oid from pg_class where oid = kept.relation and relkind in ('r', 'p')), (
-          select to_regclass(table_sql)::oid from {work}_losses l where (l.relation, l.number, l.loss) = (kept.relation, 0, 'drop') and is_restored limit 1))
-      ) found (heir)
-      left join lateral (
-        select * from {work}_losses l where (l.relation, l.number) = (kept.relation, kept.number) and l.number > 0 order by is_restored limit 1) loss on true
-      left join lateral (
-        select * from pg_attribute where attrelid = heir and attnum > 0 and not attisdropped
-          and (heir = kept.relation and attnum = kept.number or attname = coalesce(loss.name, kept.name))
-        order by attnum = kept.number desc limit 1) live on true),
-  -- The rule by which keep_dropped takes no copy. It also accepts a smaller integer, which the old values may not fit.
-  widened as (
-    with conversions (relation, number, survivor, source, target) as (
-      select id, 0, 0, case when exists (select from pg_type where typtype = 'e' and format_type(oid, null) = type) then 'enum' else type end, live_type
-      from located where type <> live_type
-        and (array_position('{smallint, integer, bigint}', type) > array_position('{smallint, integer, bigint}', live_type)) is not true),
-    changes (relation, number, kind) as (select 0::bigint, 0, '' where false),
-    families as ({type families})
-    {surviving columns})
-  select relation, schema, "table", number, name, type, heir, attnum, live_type, is_itself, loss, changed.*, case
-      when type <> live_type and id not in (select relation from widened) then false
-      when heir <> relation or is_restored and loss = 'drop' then attnum is not null
-      when is_itself then type = live_type or loss is null
-      -- `split` replaces a column with a newer one to widen it. No copy is kept of a column that the migration has emptied.
-      else attnum > number and loss is null and (type <> live_type or was_emptied and not atthasmissing) end is true as is_inherited
-  from located cross join lateral (
-    select count(*) > 0, bool_and(after ->> number::text is null) filter (where op = 'U') is true from {work}_entries entry
-    where (is_itself and type = live_type) is not true and entry.relation = located.relation
-      and (op = 'D' and before ? number::text or before -> number::text <> after -> number::text)) changed (was_changed, was_emptied);
-
-  create unlogged table {work}_named as select distinct heir, attnum from {work}_reads join {work}_heirs using (relation, number) where attnum is not null;
-
-  -- A conversion keeps the information, unless the migration has changed the column, whose old values cannot return then.
-  -- The rename of `split` gives the name of its helper column to an older one.
+  -- Rules 1 and 2. The rename of `split` gives the name of its helper column to an older one.
   create unlogged table {work}_lost as
   with lost (relation, number, object, is_present, addition) as (
     select relation, case when heir is null then 0 else number end,
@@ -83,7 +51,7 @@ begin
     from lost left join (select * from {work}_losses where loss in ('drop', 'truncate') and not is_restored) l using (relation, number)
     order by relation, number) distinct_losses;
 
-  -- A gap loses a source too: a table's deleted rows, or a column that one statement reads and another overwrites.
+  -- Rule 3.
   insert into {work}_lost (source, relation, number, object, is_unkept)
   select (select count(*) from {work}_lost) + row_number() over (order by relation, number), relation, number, object, true from (
     select relation, 0, concat_ws('.', nullif(schema, 'public'), "table")
@@ -94,67 +62,33 @@ begin
     where table_name in (select gap ->> 'table' from unnest(descriptions) about, jsonb_array_elements(about -> 'gaps') gap)
     group by 1, 2, 3 having bool_or(is_read) and not bool_and(is_read)) unkept (relation, number, object);
 
-  -- What a newer log has overwritten or deleted is traced in the same way, but is no obstacle.
-  create unlogged table {work}_suspects as select source, relation, number, is_unkept as is_of_rows, null::text as log from {work}_lost;
-  for newer in select * from {work}_newer_logs loop
-    execute format($suspects$insert into {work}_suspects
-      select distinct null::int, relation, case op when 'D' then 0 else cells[i]::int end, true, $1
-      from (select change.* from %s chunk cross join lateral (%s) change where chunk.entries ~ $2 offset 0) entry,
-        generate_series(1, case op when 'D' then 1 when 'U' then cardinality(cells) - 2 end, 3) i
-      where op = 'D' or cells[i + 1] is distinct from cells[i + 2]$suspects$, newer.log, $changes${logged changes}$changes$)
-    using newer.name, (
-      select format('%s[[]"[UD]",(%s),', chr(10), string_agg(distinct case when is_unknown or is_opaque then '[0-9]+' else relation::text end, '|'))
-      from {work}_reads);
-  end loop;
+  -- The columns that the migration has changed. `first_filled` is the first entry that gave one a value other than NULL, and `last_erased` the last that
+  -- replaced such a value.
+  create unlogged table {work}_written as
+  select relation, key::int as number, min(id) filter (where value <> 'null') as first_filled, max(id) filter (where before ->> key is not null) as last_erased,
+    min(value::text collate "C") <> max(value::text collate "C") or count(*) = 1 as varies
+  from {work}_entries, jsonb_each(after) where before -> key is distinct from value group by 1, 2;
 
-  -- A statement's text says what its values may come from. Where it does not, a value that all rows got is taken for a constant.
-  -- Every UPDATE names its own table, so the text does not say whether it has read other rows of it.
+  create unlogged table {work}_traced as
+  with suspects (source, copy, relation, number, is_of_rows) as (
+    select source, null, relation, number, is_unkept from {work}_lost
+    union select null, log, relation, unnest(erased), true from {work}_later
+    union select null, copy, relation, number, false from {work}_losses where loss in ('drop', 'truncate') and is_restored),
+  filled as (
+    select *, array(select statement from {work}_reads r where (r.relation, r.number) = (written.relation, written.number)) as naming
+    from {work}_written written where first_filled is not null)
+  select w.relation, w.number, source, copy, suspect.relation as source_relation, suspect.number as source_number
+  from filled w join suspects suspect on (suspect.relation, suspect.number) <> (w.relation, w.number)
+    and (varies or not is_of_rows or (suspect.relation, suspect.number) <> (w.relation, 0))
+  where varies and not has_reads  -- rule 8
+    or varies and naming = '{}' and suspect.relation in (select relation from {work}_periods)  -- rule 7
+    or exists (
+      select from {work}_reads r
+      where (statement = any (naming) or feeds and naming <> '{}' or varies and naming = '{}')  -- rules 4, 5 and 7
+        and (is_read and r.relation = suspect.relation and suspect.number in (0, r.number) or is_opaque and varies));  -- or rule 6
+
   create unlogged table {work}_derived as
-  with written as (
-    select relation, key::int as number, min(value::text) <> max(value::text) or count(*) = 1 as varies
-    from {work}_entries, jsonb_each(after) where exists (select from {work}_suspects) and before -> key is distinct from value
-    group by 1, 2 having bool_or(value <> 'null')),
-  explained as (
-    select *, array(select statement from {work}_reads r where (r.relation, r.number) = (written.relation, written.number)) as naming from written)
-  select distinct coalesce(heir, w.relation) as relation, coalesce(attnum, w.number)::text as number, source, log, lost.relation as origin
-  from explained w join {work}_suspects lost on (lost.relation, lost.number) <> (w.relation, w.number)
-      and (varies or not is_of_rows or (lost.relation, lost.number) <> (w.relation, 0))
-    left join {work}_heirs h on (h.relation, h.number) = (w.relation, w.number) and is_inherited
-  where varies and (not has_reads or naming = '{}' and lost.relation in (select relation from {work}_periods)) or exists (
-    select from {work}_reads r where (statement = any (naming) or feeds and naming <> '{}' or varies and naming = '{}')
-      and (is_read and r.relation = lost.relation and lost.number in (0, r.number) or is_opaque and varies));
-
-  with kept as (delete from {work}_derived where log is not null returning log, origin)
-  insert into {work}_changed_sources select log, string_agg(distinct concat_ws('.', nullif(nspname, 'public'), relname), ', ')
-  from kept join pg_class c on c.oid = origin join pg_namespace n on n.oid = relnamespace group by log;
-
-  -- An heir takes the place of a helper column that had its number. In a restored table, a column without one gets a number that none has.
-  for renewal in
-    select first_id, end_id, period.relation, heir, jsonb_object_agg(number, case when is_inherited then attnum else 2000 + number end)
-        filter (where is_inherited and not is_itself or heir <> period.relation) as numbers,
-      jsonb_object_agg(number, live_type) filter (where is_inherited and type <> live_type) as types
-    from {work}_periods period join {work}_heirs h on h.relation = period.relation and layout -> 'columns' -> number::text = jsonb_build_array(name, type)
-      and (layout ->> 'schema', layout ->> 'table') = (schema, "table")
-    where heir <> period.relation or is_inherited and (not is_itself or type <> live_type)
-    group by 1, 2, 3, 4
-  loop
-    update {work}_entries set relation = renewal.heir, part = case part when relation then renewal.heir else part end, (before, after) = (
-      select jsonb_object_agg(number, cell) filter (where side = 1), jsonb_object_agg(number, cell) filter (where side = 2)
-      from unnest(array[before, after]) with ordinality sides (cells, side), jsonb_each_text(cells), lateral (
-        select coalesce(renewal.numbers ->> key, key), case
-          when renewal.types ->> key = 'double precision' then value::real::float8::text
-          when renewal.types ->> key ~ '^numeric[(].*[)]$' then round(value::numeric, substring(renewal.types ->> key from ',(-?\d+)')::int)::text
-          else value end) renewed (number, cell)
-      where renewal.numbers ? key or not exists (select from jsonb_each_text(renewal.numbers) taken where taken.value = number))
-    where relation = renewal.relation and id >= renewal.first_id and id < renewal.end_id
-      and (renewal.numbers is not null or renewal.types::text ~ 'numeric[(]|double precision');
-    update {work}_periods set relation = renewal.heir, layout = layout || jsonb_build_object(
-      'key', (select jsonb_agg(coalesce(renewal.numbers -> number::text, number)) from jsonb_path_query(layout, '$.key[*] ? (@ != null)') number),
-      'columns', (
-        select jsonb_object_agg(coalesce(renewal.numbers ->> number, number), array[about ->> 0, coalesce(renewal.types ->> number, about ->> 1)]
-          order by renewal.numbers ? number)
-        from jsonb_each(layout -> 'columns') listed (number, about)))
-    where relation = renewal.relation and first_id = renewal.first_id;
-  end loop;
-  drop table {work}_losses, {work}_reads, {work}_heirs, {work}_suspects;
+  select distinct coalesce(heir, traced.relation) as relation, coalesce(attnum, traced.number)::text as number, source
+  from {work}_traced traced left join {work}_heirs h on (h.relation, h.number) = (traced.relation, traced.number) and is_inherited
+  where source is not null;
 end

@@ -9,6 +9,15 @@
 namespace syzygy::dropped {
 namespace {
 
+// The columns by which a row of the copy is found in the table.
+boost::json::array identity_json(const Copy& copy) {
+  boost::json::array names;
+  for (const KeptColumn& column : copy.columns) {
+    if (!copy.key || std::ranges::count(copy.key->columns, column.number) > 0) names.emplace_back(column.name);
+  }
+  return names;
+}
+
 // Without a column, of the whole table. `split` drops a column to change its type.
 boost::json::object loss_json(const Copy& copy, const KeptColumn* column) {
   const std::string name = column == nullptr ? "" : column->name;
@@ -21,6 +30,8 @@ boost::json::object loss_json(const Copy& copy, const KeptColumn* column) {
           {"table_sql", copy.original_sql()},
           {"object", copy.name_of(name)},
           {"copy", copy.name},
+          {"copy_sql", copy.sql()},
+          {"identity", identity_json(copy)},
           {"loss", copy.casts.empty() ? copy.loss : "convert"},
           {"is_restored", is_restored}};
 }
