@@ -9,6 +9,7 @@
 
 #include "address/address.h"
 #include "base/join.h"
+#include "capture/presets.h"
 #include "migration/source/files.h"
 #include "migration/source/formats.h"
 #include "workflow/text/suggested_command.h"
@@ -61,6 +62,7 @@ migration::PlanRequest plan_request(const Config& config) {
   request.allow_out_of_order = config.allow_out_of_order;
   request.stages = config.stages;
   request.command_flags = command_flags(config);
+  request.tool_runs_one_migration = capture::runs_one_migration(config.tool);
   return request;
 }
 

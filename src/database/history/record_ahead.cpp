@@ -4,24 +4,33 @@
 #include <utility>
 
 #include "history/captured_table.h"
+#include "migration/source/orm_facts.h"
 #include "migration/source/step_identity.h"
 
 namespace syzygy::history {
 namespace {
 
-// The steps before `add_until` are to be listed, and those from `remove_from` on are not.
+// The steps before `add_until` are to be listed, except pending tool steps. Those from `remove_from` on are not.
 struct ListingBounds {
   std::size_t add_until = 0;
   std::size_t remove_from = 0;
 };
+
+bool is_pending_tool_step(const KnownStep& step, const StepStates& states) {
+  return step.captured.tool_reason && !states.is_applied(step.id);
+}
 
 ListingBounds bounds_of(const StepStates& states, const std::vector<KnownStep>& directory, const ListingGoal& goal) {
   std::size_t applied = directory.size();
   while (applied > 0 && !states.is_applied(directory[applied - 1].id)) --applied;
   const std::size_t count = std::min(std::max(applied, goal.count), directory.size());
   ListingBounds bounds{goal.reverts ? applied : count, goal.reverts ? count : directory.size()};
+  // Only a step that runs may open a gap, because only its plan has shown that the configured command can fill one.
+  const std::size_t passed = goal.begins ? count : applied;
   for (std::size_t i = 0; i < bounds.add_until; ++i) {
-    if (directory[i].captured.tool_reason && !states.is_applied(directory[i].id)) bounds.add_until = i;
+    if (!is_pending_tool_step(directory[i], states)) continue;
+    const bool leaves_gap = migration::may_be_recorded_late(directory[i].captured);
+    bounds.add_until = leaves_gap ? std::min(bounds.add_until, std::max(i, passed)) : i;
   }
   return bounds;
 }
@@ -64,11 +73,15 @@ ListingChange plan_listing(const CapturedTable& table, const StepStates& states,
     const KnownStep& step = directory[i];
     if (step.captured.records.empty()) continue;
     const bool is_ahead = states.is_recorded_ahead(step.id);
-    if (i >= bounds.remove_from) {
+    const bool is_gap = is_pending_tool_step(step, states);
+    // A revert of one stage can take back a tool step, and leave later migrations applied.
+    const bool reopens_gap = is_gap && goal.reverts && migration::may_be_recorded_late(step.captured);
+    if (reopens_gap && states.is_running(step.id)) continue;  // only its row shows whether the program has run
+    if (i >= bounds.remove_from || reopens_gap) {
       if (!listed.has(step)) continue;
       removed.push_back(&step);
       if (is_ahead) change.removed.push_back(step.id);
-    } else if (i < bounds.add_until) {
+    } else if (i < bounds.add_until && !is_gap) {
       const bool is_applied = states.is_applied(step.id);
       if (!listed.has(step) && !listed.may_be_newer()) added.push_back(&step);
       if (!is_applied && !is_ahead) change.recorded.push_back(step.id);

@@ -42,12 +42,14 @@ class StepStates {
   std::set<StepId, migration::IdOrder> running_;
 };
 
-// Which steps the tool's table is to list. It always lists those up to the last applied one.
+// Which steps the tool's table is to list. It lists those up to the last applied one, but never a pending tool step.
+// Unless its tool can fill that gap later, the list ends there.
 struct ListingGoal {
   std::size_t count = 0;  // the directory's first steps, except that it ends before a pending tool step
   bool reverts = false;   // instead of adding those, remove the later ones
   // Those of them that a plan has deferred. A kept table gets no others, because a baseline replaces some steps.
   std::vector<StepId> deferred = {};
+  bool begins = false;  // the last of them is about to run, and so passes a pending tool step as an applied one does
 };
 
 struct ListingChange {

@@ -2,6 +2,6 @@ syzygy_library(syzygy_migration_plan first_deployment.cpp privilege_changes.cpp 
   backfills.cpp single_step.cpp reach.cpp backfill_dependents.cpp tool_steps.cpp
   abandon_plan.cpp applied_steps.cpp undo_schemas.cpp
   applied_history.cpp forward_plan.cpp planned_steps.cpp revert_plan.cpp stage_decider.cpp step_revert.cpp repeatable_texts.cpp
-  tool_order.cpp
+  additions.cpp tool_order.cpp
   missed_texts.cpp)
 target_link_libraries(syzygy_migration_plan PUBLIC syzygy_migration_stage syzygy_migration_graph)

@@ -234,15 +234,16 @@ class ForwardPlanner {
     return found == blocked.in_order.end() ? nullptr : *found;
   }
 
-  // Refuses a migration of this stage that would pass a tool step, or that is one and may need what it would pass.
+  // Refuses a migration of this stage that cannot pass a tool step, or that is one and may need what it would pass.
   [[nodiscard]] Result<void> check_tool_order(const Pending& pending, const Blocked& blocked) const {
     const Migration& migration = *pending.migration;
     for (const Pending* deferred : blocked.in_order) {
       const Migration& earlier = *deferred->migration;
       if (!is_tool_step(earlier)) continue;
-      return must_follow(pending, *deferred, "no migration can pass a pending tool step",
-                         "Replace " + earlier.up.path + " with SQL; or correct either stage with -- syzygy:stage");
+      if (const auto obstacle = obstacle_to_passing(request_, earlier, migration))
+        return must_follow(pending, *deferred, obstacle->why, obstacle->remedy);
     }
+    if (!is_tool_step(migration)) return {};
     if (pending.stage != PlanStage::kPreDeploy) {
       return must_follow(pending, *blocked.in_order.front(), migration.id.value + " is a tool step",
                          "Correct either stage with -- syzygy:stage");
@@ -265,11 +266,22 @@ class ForwardPlanner {
     return refuse("PLAN_AMBIGUOUS",
                   "migration " + named(migration.id, pending.decision) + " must follow " +
                       named(by.migration->id, by.decision) + ", which " + flag_of(request_.stage) +
-                      " does not apply, because " + why + ". " + remedy + "; or " + first_the_other(by),
+                      " does not apply, because " + why + ". " + remedy + "; or " + first_the_other(by) +
+                      for_hotfix(by),
                   {{"id", migration.id.value},
                    {"file", migration.up.path},
                    {"depends_on", by.migration->id.value},
-                   {"depends_on_file", by.migration->up.path}});
+                   {"depends_on_file", by.migration->up.path},
+                   {"why", why}});
+  }
+
+  [[nodiscard]] std::string for_hotfix(const Pending& by) const {
+    if (request_.for_author || request_.stage != PlanStage::kPreDeploy || !is_tool_step(*by.migration)) return "";
+    const std::string& id = by.migration->id.value;
+    return "\nFor a hotfix during the hold, the fastest safe way is to run " + id +
+           " now. It still waits for old instances, but the previous release may not work afterwards. In every region, "
+           "run: " +
+           suggest(suggested::kMigrate, request_.command_flags, {"--post-deploy", "--to", id, "--hold", "0"});
   }
 
   // A deferred migration that uses a name which this one renames. Run afterwards, it would meet another object or none.
@@ -500,11 +512,13 @@ class ForwardPlanner {
         obstacle_of(migration, footprint, blocked, is_empty ? blocked.touched_widely : blocked.touched);
     const auto hold_back = [&](const Pending& by, std::string why) {
       blocked.reasons.emplace(migration.id, &by);
-      blocked.touched.add(blocked.in_order.size(), footprint);
+      const bool ties = !is_tool_step(migration) || may_conflict_with_additions(pending.read);
+      blocked.touched.add(blocked.in_order.size(), ties ? footprint : Footprint{});
       blocked.touched_widely.add(blocked.in_order.size(), wide_footprint);
-      if (request_.for_author)
-        blocked.named.add(blocked.in_order.size(),
-                          {.opaque = {}, .needs = footprint.needs, .changes = footprint.changes});
+      if (request_.for_author) {
+        const Footprint used = is_tool_step(migration) ? footprint_with_reads(request_, migration) : footprint;
+        blocked.named.add(blocked.in_order.size(), {.opaque = {}, .needs = used.needs, .changes = used.changes});
+      }
       blocked.in_order.push_back(&pending);
       result_.held_back.push_back({migration.id, migration.up.path, pending.decision, std::move(why)});
     };

@@ -56,6 +56,8 @@ struct PlanRequest {
   // From the target's catalog, for the reach of a backfill. If nullopt, the applied migrations are used.
   std::optional<DependencyGraph> definitions = {};
   int server_version = 0;  // PostgreSQL's major version; 0: not known
+  // The command for a tool step is known to leave every other migration alone. It can only prevent a refusal.
+  bool tool_runs_one_migration = false;
 };
 
 // One step, with everything needed to apply it.

@@ -1,8 +1,12 @@
 #include "migration/plan/tool_order.h"
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 
+#include "migration/effects/operation_traits.h"
+#include "migration/plan/additions.h"
+#include "migration/source/orm_facts.h"
 #include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::planning {
@@ -33,7 +37,76 @@ std::string_view effect_on_rows(const Action& action, bool of_split) {
   return action.is<op::Call, op::HiddenCode, op::Unknown>() ? "runs code that may change rows" : "";
 }
 
+bool has_action(const Read& read, bool (*matches)(const Action&)) {
+  return std::ranges::any_of(read.analyses,
+                             [&](const Analysis& analysis) { return std::ranges::any_of(analysis.actions, matches); });
+}
+
+bool follow_script(const PlanRequest& request, const Migration& migration, Additions& additions) {
+  const auto read = read_script(request, migration.up);
+  return read && additions.follow(read->analyses);
+}
+
+// It reads the applied migrations too, so that the answer stays the same after an interrupted run.
+bool only_adds(const PlanRequest& request, const Migration& tool_step, const Migration& later) {
+  const Migration* first_step = later.step > 1 ? &later - (later.step - 1) : &later;
+  Additions before;
+  for (const Migration& between : std::span(&tool_step + 1, first_step)) {
+    if (between.step <= 1) follow_script(request, original_of(between), before);
+  }
+  // The steps of an addition have guards and helpers. A migration that also drops may have steps that only add.
+  if (Additions whole = before; follow_script(request, original_of(later), whole)) return true;
+  return later.step > 0 && std::ranges::all_of(std::span(first_step, &later + 1), [&](const Migration& step) {
+           return follow_script(request, step, before);
+         });
+}
+
+bool renames(const PlanRequest& request, const Migration& migration) {
+  const auto read = read_script(request, original_of(migration).up);
+  return read && has_action(*read, [](const Action& action) { return action.is<op::Rename, op::SetSchema>(); });
+}
+
+bool can_be_passed(const PlanRequest& request, const Migration& tool_step) {
+  return request.tool_runs_one_migration && may_be_recorded_late(tool_step.up.captured);
+}
+
 }  // namespace
+
+std::optional<ToolStepObstacle> obstacle_to_passing(const PlanRequest& request, const Migration& tool_step,
+                                                    const Migration& later) {
+  const std::string change_files =
+      "Replace " + tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage";
+  // Released clients apply both stages of such a first deployment when the plan that defers is refused.
+  const bool tries_to_defer = request.first_deployment && request.first_deployment->lacked_from;
+  if (request.stage != PlanStage::kPreDeploy || tries_to_defer || !may_be_recorded_late(tool_step.up.captured))
+    return ToolStepObstacle{"no migration can pass a pending tool step", change_files};
+  if (!request.tool_runs_one_migration) {
+    return ToolStepObstacle{"run_to is not known to run only that tool step",
+                            "Under [capture] in syzygy.toml, set run_to to the command that syzygy init writes"};
+  }
+  if (later.depends || (!is_tool_step(later) && only_adds(request, tool_step, later))) return std::nullopt;
+  const std::string id = migration_id(later.id).value;
+  if (renames(request, later)) return ToolStepObstacle{id + " renames what that tool step may use", change_files};
+  return ToolStepObstacle{id + (is_tool_step(later) ? " is a tool step too"
+                                                    : " does more than add, and so may need that tool step's result"),
+                          "If it may run before every pending post-deploy step, add -- syzygy:depends none to " +
+                              original_of(later).up.path + (later.step > 0 ? " and split it again" : "")};
+}
+
+bool may_conflict_with_additions(const Read& tool_step) {
+  // INSERT INTO archive SELECT * FROM orders fails once orders has another column.
+  const auto copies_or_calls = [](const Action& action) {
+    return (action.is<op::Insert>() && reads_rows(action)) || runs_unknown_code(action);
+  };
+  return may_change_schema(tool_step) || has_action(tool_step, copies_or_calls);
+}
+
+Footprint footprint_with_reads(const PlanRequest& request, const Migration& tool_step) {
+  auto statements = statements_of(request.dialect, tool_step.up);
+  if (!statements) return {};
+  const ReadStatements read = read_statements(request.dialect, std::move(*statements));
+  return file_footprint_of(request.dialect, read.statements, read.analyses, {});
+}
 
 std::string doubt_about_passing(const Read& tool_step, const StepId& deferred_id, const Read& deferred) {
   if (may_change_schema(tool_step)) return "the tool step changes the schema";
@@ -50,6 +123,8 @@ std::string doubt_about_passing(const Read& tool_step, const StepId& deferred_id
 std::string order_between_releases(const PlanRequest& request, const Migration& migration, Stage stage) {
   if (!is_tool_step(migration)) return {};
   const std::string step = "tool step " + migration.id.value;
+  if (stage == Stage::kPostDeploy && can_be_passed(request, migration))
+    return "until " + step + " has run, a later migration can pass it only if it just adds, or has -- syzygy:depends";
   if (stage == Stage::kPostDeploy)
     return "no migration can pass " + step +
            ", so the next release cannot migrate until this post-deploy stage has run";

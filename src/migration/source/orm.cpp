@@ -26,18 +26,21 @@ OrmFacts facts_of(Orm orm) {
               .reads_catalog = true,
               .rejects_unknown_enum_value = true,
               .accepts_newer_history = true,
-              .large_numbers = LargeNumbers::kAsNumbers};
+              .large_numbers = LargeNumbers::kAsNumbers,
+              .fills_history_gaps = true};
     case Orm::kKnex:
       return {.name = "Knex",
               .survives_new_result_type = true,
               .large_numbers = LargeNumbers::kAsStrings,
-              .selects_star = true};
+              .selects_star = true,
+              .fills_history_gaps = true};
     case Orm::kTypeOrm:
       return {.name = "TypeORM",
               .survives_new_result_type = true,
               .accepts_newer_history = true,
               .large_numbers = LargeNumbers::kAsStrings,
-              .renames_sequences = true};
+              .renames_sequences = true,
+              .fills_history_gaps = true};
     case Orm::kDrizzle:  // it keeps the statements on which the application calls prepare()
       return {.name = "Drizzle", .large_numbers = LargeNumbers::kAsStringsIfSerial};
     case Orm::kHibernate:
@@ -63,6 +66,12 @@ OrmFacts facts_of(Orm orm) {
               .is_language = true};
   }
   std::unreachable();
+}
+
+bool may_be_recorded_late(const Captured& captured) {
+  if (captured.records.size() != 1) return false;
+  const ToolRecord& record = captured.records.front();
+  return record.replaces.empty() && facts_of(orm_of(record)).fills_history_gaps;
 }
 
 bool OrmFacts::rejects_null_in(std::string_view type) const {

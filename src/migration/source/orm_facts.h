@@ -33,14 +33,18 @@ struct OrmFacts {
   bool accepts_newer_history = false;       // its migration command ignores recorded migrations that it lacks
   std::string_view required_setting = {};   // a sentence for `init` to print
   LargeNumbers large_numbers = LargeNumbers::kUnknown;
-  bool selects_star = false;       // unless a query names its columns
-  bool is_language = false;        // so the project's own library may be more tolerant
-  bool renames_sequences = false;  // with their table or column, and its queries never name them
+  bool selects_star = false;        // unless a query names its columns
+  bool is_language = false;         // so the project's own library may be more tolerant
+  bool renames_sequences = false;   // with their table or column, and its queries never name them
+  bool fills_history_gaps = false;  // it records each migration, and can run one although later ones are recorded
 
   // `type` is spelled as in op::ColumnType.
   [[nodiscard]] bool rejects_null_in(std::string_view type) const;
 };
 
 OrmFacts facts_of(Orm orm);
+
+// Whether the tool of this captured migration still runs it after later ones have been recorded.
+bool may_be_recorded_late(const Captured& captured);
 
 }  // namespace syzygy::migration

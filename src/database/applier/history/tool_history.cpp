@@ -71,7 +71,7 @@ db::Sql<void> ToolHistory::write_begun(const history::RunInfo& run, const Step& 
   if (!cache_->captured || !cache_->captured->exists || step.direction != Direction::kUp ||
       position == run.directory.size())
     return {};
-  return write_captured(run, *cache_->states, {position + 1}, waits);
+  return write_captured(run, *cache_->states, {.count = position + 1, .begins = true}, waits);
 }
 
 db::Sql<void> ToolHistory::write_captured(const history::RunInfo& run, const history::StepStates& states,
