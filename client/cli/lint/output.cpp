@@ -97,6 +97,18 @@ std::string text(const LintView& view, const Sink& sink) {
   return out + summary(view) + "\n";
 }
 
+const char* name_of_cause(migration::BatchObstacle::Cause cause) {
+  switch (cause) {
+    case migration::BatchObstacle::Cause::kTable:
+      return "table";
+    case migration::BatchObstacle::Cause::kKey:
+      return "key";
+    case migration::BatchObstacle::Cause::kDependency:
+      break;
+  }
+  return "dependency";
+}
+
 json::object as_json(const migration::Finding& finding) {
   json::object object;
   object["rule"] = std::string(finding.rule->id);
@@ -112,6 +124,8 @@ json::object as_json(const migration::Finding& finding) {
   object["safe"] = finding.safe;
   object["fingerprint"] = finding.fingerprint;
   if (finding.ignored_because) object["ignoredBecause"] = *finding.ignored_because;
+  if (const auto& obstacle = finding.obstacle)
+    object["obstacle"] = json::object{{"cause", name_of_cause(obstacle->cause)}, {"reason", obstacle->reason}};
   return object;
 }
 

@@ -180,6 +180,18 @@ struct Citation {
   std::function<std::string(const std::string& line)> message;  // the message with other words for "line 2"
 };
 
+// What stands in the way of a backfill's batches. The Django package needs no key for its own.
+struct BatchObstacle {
+  enum class Cause : std::uint8_t {
+    kTable,       // the statement's target cannot have batches at all
+    kKey,         // no key orders the rows, and stays unchanged
+    kDependency,  // a batch may change what a later one does
+  };
+
+  Cause cause = Cause::kDependency;
+  std::string reason;  // and what to do
+};
+
 // A check's findings, in order.
 class Report {
  public:
@@ -199,6 +211,7 @@ class Report {
     bool fails_on_any_row = false;   // an ignore comment would only move the failure to production
     bool deferred_by_split = false;  // so in a migration whose stage is unknown, it runs after the deployment
     std::optional<Citation> citation = {};
+    std::optional<BatchObstacle> obstacle = {};
     bool spares_written_steps = false;  // 0.7.0 may have written steps without asking this, and `check` accepts those
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }

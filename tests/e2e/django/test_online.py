@@ -612,6 +612,19 @@ class MarkedBackfillTest(OnlineTest):
         self.assertEqual(self.shop.query("SELECT place < '(4,0)' FROM moved"), [(True,)])
         self.assertEqual(self.shop.query("SELECT id FROM shop_order WHERE note IS NULL"), [])
 
+    def test_the_linter_asks_for_no_key_but_still_sees_a_dependency(self) -> None:
+        self.shop.step("0002_log", 'migrations.RunSQL("CREATE TABLE log (n int)", "")', "0001_initial", more='stage = "pre_deploy"')
+        for value, warns in (("0", False), ("count_log()", True)):
+            with self.subTest(value):
+                function = "CREATE FUNCTION count_log() RETURNS bigint LANGUAGE sql AS 'SELECT count(n) FROM log'"
+                self.shop.step("0003_count", f'migrations.RunSQL({function!r}, "")', "0002_log", more='stage = "pre_deploy"')
+                sql = f"-- syzygy:backfill\nUPDATE log SET n = {value} WHERE n IS NULL"
+                self.shop.step("0004_fill", f'migrations.RunSQL({sql!r}, "")', "0003_count", more='stage = "post_deploy"')
+                self.manage("syzygysplit", "shop.0004")
+                said = self.manage("syzygylint", "--no-cache")
+                self.assertNotIn("usable key", said)
+                self.assertEqual("may give another result in batches: it also uses log" in said, warns, said)
+
     def test_the_linter_reports_a_value_that_earlier_batches_would_change(self) -> None:
         counting = (
             "CREATE TABLE counter (n int); CREATE TABLE fixed (n int);"

@@ -1,7 +1,7 @@
 """Advice in terms of Django operations for the rules of `syzygy lint`, and the rules that exist only for Django."""
 
 import re
-from typing import Any, Dict, NamedTuple, Tuple
+from typing import Any, Dict, NamedTuple, Optional, Tuple
 
 from ..analysis.loop_form import FORM
 
@@ -214,11 +214,16 @@ def rules_of(name: str) -> Tuple[str, ...]:
     return MIGRATION_LINTER.get(name, (name,))
 
 
-def as_doubt(obstacle: Dict[str, Any]) -> Dict[str, Any]:
-    """A finding of backfill-obstacle. `syzygy migrate` refuses such batches, but Django's runs them, and they may be right."""
-    return {
-        **obstacle,
-        "severity": "warning",
-        "message": obstacle["message"].replace("cannot run in batches", "may give another result in batches"),
-        "why": "Each batch computes its values again, and sees what the earlier batches and their triggers have changed.",
-    }
+def as_doubt(finding: Dict[str, Any]) -> Optional[Dict[str, Any]]:
+    """A finding of backfill-obstacle as a warning; None for a missing key, because Django's batches go by pages.
+
+    `syzygy migrate` refuses batches that depend on each other, but Django's runs them, and they may be right.
+    """
+    obstacle = finding.get("obstacle", {})  # an earlier program gives no cause
+    if obstacle.get("cause") == "key":
+        return None
+    doubt = {**finding, "severity": "warning"}
+    if obstacle.get("cause") == "dependency":
+        doubt["message"] = f"may give another result in batches: {obstacle['reason']}"
+        doubt["why"] = "Each batch computes its values again, and sees what the earlier batches and their triggers have changed."
+    return doubt

@@ -82,36 +82,53 @@ std::string obstacle_in_definitions(const BatchCandidate& candidate, const Batch
 }
 
 // What `judge` says about the subject's statement; empty unless it is a PostgreSQL statement that can have batches.
-std::string judge_batches(const Subject& subject, std::string (*judge)(const BatchCandidate&)) {
+template <class Judgement>
+Judgement judge_batches(const Subject& subject, Judgement (*judge)(const BatchCandidate&)) {
   const auto statement = read_batched(subject.dialect, subject.statement().text);
   if (!statement || subject.dialect != Dialect::kPostgres) return {};
   return judge(BatchCandidate{subject.schema, subject.triggers, subject.analyses[subject.index].actions.front().object,
                               *statement, subject.script.backfill.value_or(BackfillMarker{}).by});
 }
 
+// At most one of each cause. A missing key must not hide a dependency, which also concerns batches that need no key.
+std::vector<BatchObstacle> obstacles_of(const BatchCandidate& candidate) {
+  using Cause = BatchObstacle::Cause;
+  const BatchedTable facts = batched_table(candidate);
+  if (std::string why = why_not_with_any_key(Dialect::kPostgres, candidate.statement, facts); !why.empty())
+    return {{facts.obstacle == BatchedTable::Obstacle::kNone ? Cause::kDependency : Cause::kTable, std::move(why)}};
+  const Schema& schema = candidate.schema;
+  const KnownTable* table = schema.table(candidate.table);
+  const bool knows_keys =
+      table != nullptr && table->parent.name.empty() && schema.is_own(candidate.table) && !schema.assumes_anything();
+  std::vector<BatchObstacle> obstacles;
+  const auto key = choose_key(Dialect::kPostgres, candidate.statement, facts, candidate.by);
+  if (knows_keys && !key) obstacles.push_back({Cause::kKey, key.error()});
+  if (std::string why = obstacle_in_definitions(candidate, facts); !why.empty())
+    obstacles.push_back({Cause::kDependency, std::move(why)});
+  return obstacles;
+}
+
 void check_backfill_obstacle(const Action& action, const Subject& subject, Report& report) {
+  using Cause = BatchObstacle::Cause;
   if (!is_backfill(subject) || &action != &subject.analyses[subject.index].actions.front()) return;
-  if (const std::string why = backfill_obstacle(subject); !why.empty()) {
-    report.add("cannot run in batches: " + why);
-  } else if (const std::string doubt = backfill_doubt(subject); !doubt.empty()) {
-    report.add("may give another result in batches: " + doubt);
+  const std::vector<BatchObstacle> obstacles = judge_batches(subject, obstacles_of);
+  for (const BatchObstacle& obstacle : obstacles)
+    report.add({.message = "cannot run in batches: " + obstacle.reason, .obstacle = obstacle});
+  if (!obstacles.empty() && obstacles.back().cause != Cause::kKey) return;
+  if (const std::string doubt = backfill_doubt(subject); !doubt.empty()) {
+    report.add({.message = "may give another result in batches: " + doubt,
+                .obstacle = BatchObstacle{Cause::kDependency, doubt}});
   }
 }
 
 }  // namespace
 
 std::string backfill_obstacle(const BatchCandidate& candidate) {
-  const BatchedTable facts = batched_table(candidate);
-  if (std::string why = why_not_with_any_key(Dialect::kPostgres, candidate.statement, facts); !why.empty()) return why;
-  const Schema& schema = candidate.schema;
-  const KnownTable* table = schema.table(candidate.table);
-  const bool knows_keys =
-      table != nullptr && table->parent.name.empty() && schema.is_own(candidate.table) && !schema.assumes_anything();
-  const auto key = choose_key(Dialect::kPostgres, candidate.statement, facts, candidate.by);
-  return knows_keys && !key ? key.error() : obstacle_in_definitions(candidate, facts);
+  const std::vector<BatchObstacle> obstacles = obstacles_of(candidate);
+  return obstacles.empty() ? "" : obstacles.front().reason;
 }
 
-std::string backfill_obstacle(const Subject& subject) { return judge_batches(subject, backfill_obstacle); }
+std::string backfill_obstacle(const Subject& subject) { return judge_batches<std::string>(subject, backfill_obstacle); }
 
 std::string backfill_doubt(const BatchCandidate& candidate) {
   const BatchedStatement& statement = candidate.statement;
@@ -136,7 +153,7 @@ std::string backfill_doubt(const BatchCandidate& candidate) {
   return facts.cascades_to.empty() ? "" : obstacle_in_definitions(candidate, facts);
 }
 
-std::string backfill_doubt(const Subject& subject) { return judge_batches(subject, backfill_doubt); }
+std::string backfill_doubt(const Subject& subject) { return judge_batches<std::string>(subject, backfill_doubt); }
 
 const Rule kBackfillObstacle{
     .id = "backfill-obstacle",

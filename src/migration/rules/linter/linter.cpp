@@ -566,6 +566,7 @@ class File {
     finding.completion = std::move(entry.completion);
     finding.about = std::move(entry.about);
     finding.citation = std::move(entry.citation);
+    finding.obstacle = std::move(entry.obstacle);
     finding.spares_written_steps = entry.spares_written_steps;
     if (!rule.ruling.question.empty()) {
       const ObjectName& object = action.on.name.empty() ? action.object : action.on;

@@ -77,7 +77,8 @@ struct Finding {
   std::string question;                                      // the rule's, with this statement's names
   std::string merged_rules;  // all that it stands for in its file; see tool_steps/locks.h
   std::optional<Citation> citation;
-  bool spares_written_steps = false;  // see Report::Entry
+  std::optional<BatchObstacle> obstacle;  // of backfill-obstacle
+  bool spares_written_steps = false;      // see Report::Entry
 };
 
 struct LintReport {

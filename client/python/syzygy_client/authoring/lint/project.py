@@ -335,7 +335,8 @@ class Project:
                     file.write(text)
             keys = {files[key].name: key for key in batched}
             findings = self._run_linter(list(keys), flags, directory)["findings"]
-        return [(keys[os.path.basename(one["file"])], as_doubt(one)) for one in findings if one["rule"] == "backfill-obstacle"]
+        doubts = (as_doubt(one) for one in findings if one["rule"] == "backfill-obstacle")
+        return [(keys[os.path.basename(one["file"])], one) for one in doubts if one]
 
     @cached_property
     def _stale(self) -> Dict[Key, StaleSteps]:
