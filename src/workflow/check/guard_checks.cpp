@@ -27,6 +27,11 @@ bool file_leaves_obstacles(const Migration& written) {
   return leaves_obstacles(analyses);
 }
 
+// The pipeline may migrate as another role, for which these guards pass.
+bool depends_on_role(const std::string& obstacle) {
+  return obstacle.contains("this role cannot skip") || obstacle.contains("row-level security would hide");
+}
+
 CheckProblem stopped_steps(const Config& config, const migration::StepsFile& file, const Error& refusal) {
   const std::string obstacle = metadata_of(refusal, "obstacle");
   CheckProblem problem{"GUARD_FAILS",
@@ -45,8 +50,14 @@ Result<void> add_stopped_steps(const Context& context, const std::vector<Migrati
     if (begun.contains(one.up.path)) continue;
     if (const auto own = steps.find(one.up.path); own != steps.end()) {
       auto passed = context.database.run_guards(context, one, own->second, is_settled);
-      if (!passed && !passed.error().metadata.contains("obstacle")) return passed;
-      if (!passed) problems.push_back(stopped_steps(context.config, *one.steps_file, passed.error()));
+      const std::string obstacle = passed ? "" : metadata_of(passed.error(), "obstacle");
+      if (depends_on_role(obstacle)) {
+        context.reporter.warn(sanitize_line(one.up.path + ": its steps would stop for this role: " + obstacle));
+      } else if (!obstacle.empty()) {
+        problems.push_back(stopped_steps(context.config, *one.steps_file, passed.error()));
+      } else if (!passed) {
+        return passed;
+      }
     }
     is_settled = is_settled && file_leaves_obstacles(one);
   }

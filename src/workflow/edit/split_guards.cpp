@@ -1,11 +1,14 @@
 #include "workflow/edit/split_guards.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <vector>
 
 #include "base/escaping.h"
 #include "db/driver.h"
+#include "migration/rules/common/messages.h"
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/text/statements.h"
 #include "workflow/edit/obstacles.h"
@@ -20,9 +23,24 @@ struct GuardedBlock {
   bool is_settled = false;
 };
 
+// A rename compares the types of its two columns only after it has added the copy, which a read-only transaction cannot
+// do. This compares the type that `copy` would get, up to its first modifier.
+std::string type_guard(const migration::Action& copy, const std::string& original) {
+  return fmt::format(R"sql(DO $syzygy$ BEGIN
+  IF EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass({0}) AND attname = {1} AND (atttypid <> to_regtype({2})
+      OR substring(format_type(atttypid, atttypmod) FROM '[(]([0-9]+)') IS DISTINCT FROM substring({2} FROM '[(]([0-9]+)'))) THEN
+    RAISE EXCEPTION 'column % of % does not have the type that split expected', {1}, {0};
+  END IF;
+END $syzygy$)sql",
+                     migration::as_sql_text(sql_name(copy.object)), migration::as_sql_text(original),
+                     migration::as_sql_text(migration::type_sql(copy.get<migration::op::AddColumn>().type)));
+}
+
 std::vector<GuardedBlock> guarded_blocks(const std::vector<std::string>& steps, bool is_settled) {
   constexpr auto kDialect = migration::Dialect::kPostgres;
+  constexpr std::string_view kOtherType = "does not have the type that split expected', ";  // and the column
   std::vector<GuardedBlock> blocks;
+  bool may_compare_types = true;
   for (const std::string& step : steps) {
     const auto statements = migration::split_statements(kDialect, step, "");
     if (!statements) continue;
@@ -30,9 +48,17 @@ std::vector<GuardedBlock> guarded_blocks(const std::vector<std::string>& steps, 
       const migration::Analysis analysis = migration::analyze_statement(kDialect, statement.text);
       if (!migration::is_split_block(statement.text)) {
         is_settled = is_settled && leaves_obstacles({&analysis, 1});
-      } else if (std::ranges::any_of(analysis.actions, &migration::Action::is<migration::op::AddColumn>)) {
-        blocks.push_back({statement.text, is_settled});
+        continue;
       }
+      const auto added = std::ranges::find_if(analysis.actions, &migration::Action::is<migration::op::AddColumn>);
+      if (added == analysis.actions.end()) continue;
+      blocks.push_back({statement.text, is_settled});
+      const std::vector<std::string> columns = migration::lookups_of(statement.text).columns;
+      // The steps may change that type before a later rename begins, as at the end of a conversion.
+      if (may_compare_types && !columns.empty() &&
+          step.contains(std::string(kOtherType) + migration::as_sql_text(columns.front())))
+        blocks.push_back({type_guard(*added, columns.front()), is_settled});
+      may_compare_types = may_compare_types && step.contains(kOtherType);
     }
   }
   return blocks;

@@ -38,6 +38,16 @@ class NamedDatabase(StepsTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql("SELECT indisvalid FROM pg_index WHERE indexrelid = 'by_hand'::regclass"), [(True,)])
 
+    def test_check_sees_a_renamed_column_that_was_retyped_by_hand(self):
+        project = self.started(base="CREATE TABLE users (id int PRIMARY KEY, name varchar(20), code char, price numeric(8));\n")
+        self.split(project, RENAME + "ALTER TABLE users RENAME code TO letter;\nALTER TABLE users RENAME price TO cost;\n")
+        self.ends(0, project.run("check", *database_of(project)))
+        for retyped in ("text", "varchar(40)"):
+            project.sql(f"ALTER TABLE users ALTER name TYPE {retyped}")
+            self.ends(65, project.run("check", *database_of(project)), "column name of users does not have the type")
+        self.ends(0, project.run("split", *database_of(project)))
+        self.ends(0, project.run(*LOCAL))
+
     def test_split_fails_if_no_steps_suit_the_database(self):
         project = self.stopped_by("CREATE RULE logged AS ON UPDATE TO users DO ALSO NOTIFY users", WIDEN)
         self.ends(65, project.run("split", *database_of(project)), "rule logged")
@@ -115,3 +125,19 @@ class PrivilegesDuringRename(StepsTest):
                 project.sql("REVOKE SELECT ON {0} FROM {old}; GRANT SELECT (name) ON {0} TO {new}".format(view, **self.roles))
                 self.finish_as_advised(project)
                 self.assertEqual((self.readers(project, "people", "name"), self.readers(project, "people", "id")), (["new"], []))
+
+
+class PrintedCommands(StepsTest):
+    settings = SECOND_FORMAT
+
+    def test_the_refusal_of_both_stages_leaves_that_answer_out(self):
+        project = self.started(base="CREATE TABLE users (id int PRIMARY KEY); CREATE TABLE log (id int);\n")
+        (project.root / SOURCE).write_text("INSERT INTO log SELECT id FROM users;\n")
+        refused = self.ends(65, project.run("split", SOURCE, "--stage", "both"), "cannot run in both stages")
+        self.assertNotIn("is not used", project.shell(self.suggestion(refused, "split")).err)
+
+    def test_a_warning_in_the_authors_file_does_not_call_that_generated(self):
+        base = "CREATE TABLE log (id int) PARTITION BY RANGE (id); CREATE TABLE early PARTITION OF log FOR VALUES FROM (1) TO (9);\n"
+        project = self.started(base=base + "CREATE TABLE users (id int);\n")
+        self.split(project, "-- syzygy:stage post_deploy\nALTER TABLE log DETACH PARTITION early;\nCREATE INDEX ON users (id);\n")
+        self.assertNotIn("is generated", self.ends(0, project.run("check"), "detach-partition", f"run: syzygy split {SOURCE}").out)
