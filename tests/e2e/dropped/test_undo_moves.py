@@ -52,6 +52,13 @@ MOVES = {
         "guests.prefs",
     ),
     "in a whole row": ("", "UPDATE badges SET phone = to_jsonb(g) FROM guests g WHERE id = guest;" + CLEAR, WRITE, "guests.prefs"),
+    "from a partition": (
+        "CREATE TABLE notes (id int, tel text) PARTITION BY LIST (id); CREATE TABLE rest (tel text, id int PRIMARY KEY);"
+        "ALTER TABLE notes ATTACH PARTITION rest DEFAULT; INSERT INTO notes TABLE cards;",
+        FROM_CARDS.replace("cards", "rest") + "UPDATE rest SET tel = NULL WHERE id > 0;",
+        "UPDATE notes SET tel = 'later' WHERE id <= 3",
+        "notes.tel",
+    ),
     "between rows": (
         TWINS,
         FROM_TWINS + f"UPDATE guests SET phone = NULL WHERE id > {GUESTS // 2};",

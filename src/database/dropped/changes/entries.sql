@@ -46,7 +46,8 @@ begin
   select dense_rank() over (order by statement::text) as statement, statement -> 'feeds' = 'true' as feeds,
     statement -> 'is_opaque' = 'true' as is_opaque, statement is null as is_unknown, statement -> 'has_from' = 'true' as has_from,
     coalesce(statement -> 'is_code' = 'true',
-      about ->> 'migration' ~ '^[[:alpha:]_][[:alnum:]_]*[.]' and statement -> 'feeds' = 'false' and not statement -> 'columns' @> '[{"is_read": false}]') as is_code,
+      about ->> 'migration' ~ '^[[:alpha:]_][[:alnum:]_]*[.]'
+        and statement -> 'feeds' = 'false' and not statement -> 'columns' @> '[{"is_read": false}]') as is_code,
     statement ? 'inputs' as has_inputs, case when named."table" = statement ->> 'target' then statement -> 'inputs' -> named.name end as inputs, named.*
   from unnest(descriptions) about
     left join jsonb_array_elements(about -> 'reads') statement on true
@@ -67,7 +68,8 @@ begin
           select jsonb_object(array_agg(cells[i]), array_agg(cells[i + 1])) from generate_series(1, cardinality(cells) - 2, 3) i
           where relation in (select relation from {work}_periods)),
         is_written is true, case when is_whole then '{}' when op = 'D' then '{0}' else array(
-          select cells[i]::int from generate_series(1, cardinality(cells) - 2, 3) i where cells[i + 1] is not null and cells[i + 1] is distinct from cells[i + 2]) end
+          select cells[i]::int from generate_series(1, cardinality(cells) - 2, 3) i
+          where cells[i + 1] is not null and cells[i + 1] is distinct from cells[i + 2]) end
       from (select change.* from %s chunk cross join lateral (%s) change where chunk.entries ~ (chr(10) || '[[]"[UD]",(' || $2 || '),') offset 0) entry
         left join (
           select n, bool_or(outcome in {due}), bool_or(outcome in {returned} and outcome <> 'partial') from %s journal, unnest(entries) n group by n
@@ -118,7 +120,8 @@ begin
 
   perform set_config('syzygy.result', jsonb_build_object(
     'resumes', exists (select from {work}_journaled where outcome in {returned}),
-    'has_overwritten', exists (select from {work}_entries, jsonb_each(after) where earlier in {due} and value <> 'null' and before -> key is distinct from value),
+    'has_overwritten', exists (
+      select from {work}_entries, jsonb_each(after) where earlier in {due} and value <> 'null' and before -> key is distinct from value),
     'has_moves', exists (select from {work}_moves where is_shown and (copy is not null or not is_in_row or request -> 'partial' = 'true')),
     'relies_on_triggers', exists (select from {work}_journaled where outcome = 'left_to_trigger'))::text, true);
   drop table {work}_journaled, {work}_reads;

@@ -17,7 +17,8 @@ begin
   -- If a newer log has erased the source of a move within a row, only the rows that both logs have are at risk.
   create unlogged table {work}_emptied as
   select move.relation, move.number, logged_number, copy, id
-  from {work}_moves move join {work}_overlaps on log = copy and logged_number = any (erased) join {work}_nets net using (id) join {work}_forms forms using (form)
+  from {work}_moves move join {work}_overlaps on log = copy and logged_number = any (erased)
+    join {work}_nets net using (id) join {work}_forms forms using (form)
   where is_in_row and forms.relation = move.relation and {overwrites};
   update {work}_moves move set missing = (
     select count(distinct id) from {work}_emptied emptied

@@ -33,6 +33,11 @@ declare
   returned record;
   missing_rows bigint;
 begin
+  -- A statement may name a partition, whose changes are logged as those of its root.
+  update {work}_reads named set relation = pg_partition_root(relation),
+    number = coalesce((select attnum from pg_attribute where attrelid = pg_partition_root(named.relation) and attname = named.name), 0)
+  where pg_partition_root(relation) <> relation and (number = 0 or name in (select attname from pg_attribute where attrelid = named.relation));
+
   create unlogged table {work}_shown as
   with erased (relation, number, copy, last_erased) as (
     select relation, number, null, last_erased from {work}_written where last_erased is not null
@@ -80,7 +85,8 @@ begin
       join pg_class c on c.oid = coalesce((select min(heir) from {work}_heirs h where h.relation = logged.relation), relation)
       join pg_namespace n on n.oid = relnamespace
       left join pg_attribute on attrelid = c.oid and not attisdropped
-        and attnum = coalesce((select min(h.attnum) from {work}_heirs h where (h.relation, h.number) = (logged.relation, logged.number) and is_inherited), number)
+        and attnum = coalesce(
+          (select min(h.attnum) from {work}_heirs h where (h.relation, h.number) = (logged.relation, logged.number) and is_inherited), number)
     where number = 0 or attnum is not null)
   select filled.live_relation, filled.live_number, filled.object, source.live_relation, source.live_number, source.object, source_number,
     copy, is_in_row, is_shown, (
@@ -102,7 +108,8 @@ begin
       execute format(case when returned.number = 0
           then 'select /* syzygy */ count(*) from (select %1$s from %2$s except all select %1$s from %3$s) missing'
           else 'select /* syzygy */ count(*) from (select array[%1$s], %4$I::text collate "C" from %2$s) kept (key, value)
-            join (select array[%1$s], %4$I::text collate "C" from %3$s) live (key, value) using (key) where kept.value is not null and kept.value is distinct from live.value'
+            join (select array[%1$s], %4$I::text collate "C" from %3$s) live (key, value) using (key)
+            where kept.value is not null and kept.value is distinct from live.value'
         end, returned.identity, returned.copy_sql, returned.live, returned.name) into missing_rows;
       update {work}_moves set missing = missing_rows where (copy, logged_number) = (returned.copy, returned.number);
     exception when undefined_column or undefined_table or insufficient_privilege then
