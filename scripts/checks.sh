@@ -326,7 +326,7 @@ check_capture() {
   install_packages rails
   prepare_programs
   SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic \
-    tests.e2e.rails.test_project
+    tests.e2e.capture.hold tests.e2e.rails.test_project
 }
 
 run_frameworks() {

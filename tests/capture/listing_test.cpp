@@ -164,7 +164,7 @@ TEST(PendingToolStep, HoldsUpWhatMayNeedItsRowsUnlessThatIsDeclared) {
     SCOPED_TRACE(sql);
     EXPECT_THAT(why_behind(kCleanUp, {before_deployment(sql)}),
                 testing::AllOf(testing::HasSubstr("add -- syzygy:depends none to 3_m.sql"),
-                               testing::HasSubstr("--post-deploy --to 2 --hold 0")));
+                               testing::HasSubstr("--to 2 --hold 0")));
     EXPECT_EQ(why_behind(kCleanUp, {"-- syzygy:depends none\n" + before_deployment(sql)}), "");
     EXPECT_THAT(why_behind(kCleanUp, {"-- syzygy:depends 2\n" + before_deployment(sql)}),
                 testing::HasSubstr("declared by"));

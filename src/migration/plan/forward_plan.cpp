@@ -275,13 +275,15 @@ class ForwardPlanner {
                    {"why", why}});
   }
 
+  // It prints no whole command, because this release is not deployed, and so cannot vote.
   [[nodiscard]] std::string for_hotfix(const Pending& by) const {
     if (request_.for_author || request_.stage != PlanStage::kPreDeploy || !is_tool_step(*by.migration)) return "";
     const std::string& id = by.migration->id.value;
     return "\nFor a hotfix during the hold, the fastest safe way is to run " + id +
-           " now. It still waits for old instances, but the previous release may not work afterwards. In every region, "
-           "run: " +
-           suggest(suggested::kMigrate, request_.command_flags, {"--post-deploy", "--to", id, "--hold", "0"});
+           " now. That still waits for old instances, but the previous release may not work afterwards. In every "
+           "region, "
+           "rerun the deployed release's migrate --post-deploy with these flags: --to " +
+           shell_argument(id) + " --hold 0";
   }
 
   // A deferred migration that uses a name which this one renames. Run afterwards, it would meet another object or none.

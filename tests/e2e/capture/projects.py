@@ -107,6 +107,9 @@ class Alembic(Project):
         "api_key": """
             op.execute("CREATE TABLE keys (key text)")
             op.execute(f"INSERT INTO keys VALUES ('{uuid.uuid4()}')")""",
+        "bonus": """
+            for row in op.get_bind().execute(sa.text("SELECT id FROM accounts")).all():
+                op.execute(f"UPDATE accounts SET balance = balance + 100 WHERE id = {row.id}")""",
         "drop_fax": """
             op.drop_column("accounts", "fax")""",
     }
@@ -173,6 +176,7 @@ class Rails(Project):
         "api_key": """
             execute "CREATE TABLE keys (key text)"
             execute "INSERT INTO keys VALUES ('#{SecureRandom.uuid}')" """,
+        "bonus": "account.find_each { |one| one.increment!(:balance, 100) }",
         "drop_fax": "remove_column :accounts, :fax",
     }
 
@@ -235,6 +239,7 @@ class Knex(NodeProject):
             for (const row of rows) await db("accounts").insert({ ...row, name: row.name.toUpperCase() });""",
         "top_up": 'while ((await db("accounts").where("balance", "<", 3).increment("balance")) > 0);',
         "api_key": 'await db.raw("CREATE TABLE keys (key text)"); await db("keys").insert({ key: crypto.randomUUID() });',
+        "bonus": 'for (const { id } of await db("accounts")) await db("accounts").where({ id }).increment("balance", 100);',
         "drop_fax": 'await db.schema.alterTable("accounts", (t) => t.dropColumn("fax"));',
     }
 
@@ -269,6 +274,9 @@ class TypeOrm(NodeProject):
             for (const row of rows) await db.query("INSERT INTO accounts VALUES ($1, upper($2), $3, $4)", [row.id, row.name, row.fax, row.balance]);""",
         "top_up": 'while ((await db.query("UPDATE accounts SET balance = balance + 1 WHERE balance < 3"))[1] > 0);',
         "api_key": 'await db.query("CREATE TABLE keys (key text)"); await db.query("INSERT INTO keys VALUES ($1)", [crypto.randomUUID()]);',
+        "bonus": """
+            for (const { id } of await db.query("SELECT id FROM accounts"))
+              await db.query("UPDATE accounts SET balance = balance + 100 WHERE id = $1", [id]);""",
         "drop_fax": 'await db.dropColumn("accounts", "fax");',
     }
 
