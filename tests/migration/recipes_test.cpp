@@ -731,8 +731,7 @@ TEST(Recipes, AForeignKeyFollowsTheDropOfTheIndexThatItMustNotUse) {
           "CREATE TABLE s (id int); CREATE UNIQUE INDEX old ON s (id); CREATE TABLE t (id int)",
           "DROP INDEX old; ALTER TABLE s ADD PRIMARY KEY (id); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES s (id)"),
       ElementsAre(post_deploy("IS NOT NULL"), post_deploy("UNIQUE INDEX CONCURRENTLY"), post_deploy("SET NOT NULL"),
-                  post_deploy("PRIMARY KEY"), post_deploy("DROP INDEX"), post_deploy("FOREIGN KEY"),
-                  post_deploy("RENAME CONSTRAINT")));
+                  post_deploy("PRIMARY KEY"), post_deploy("DROP INDEX"), post_deploy("FOREIGN KEY")));
 }
 
 TEST(Recipes, LintIsToldThatAColumnAddedInAnEarlierFileIsNew) {

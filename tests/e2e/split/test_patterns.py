@@ -42,7 +42,7 @@ class Patterns(StepsTest):
         self.assertEqual(project.sql("SELECT indexrelid::regclass::text FROM pg_index WHERE indisreplident"), [("jobs_code",)])
         unanswered = self.started(base=JOBS)
         (unanswered.root / SOURCE).write_text(WIDER_KEY.replace("UNIQUE ", ""))
-        self.ends(65, unanswered.run("split", SOURCE), "that the old index allows")
+        self.ends(65, unanswered.run("split", SOURCE), "do its rows satisfy the old one")
 
     def test_an_index_that_a_foreign_key_uses_is_refused(self):
         project = self.started(base=JOBS + "CREATE TABLE runs (code text REFERENCES jobs (code));\n")
