@@ -745,6 +745,22 @@ TEST(DropRule, TriggersWithinARowMustRunBeforeTheWrite) {
   EXPECT_THAT(with("BEFORE", "UPDATE users SET telefax = fax WHERE active;"), HasSubstr("only in some rows"));
 }
 
+TEST(DropRule, NamesTheConditionThatKeepsRowsOutOfAMove) {
+  const auto with = [](const std::string& when, const std::string& where) {
+    const std::string forward =
+        "INSERT INTO faxes (id, number) VALUES (NEW.id, NEW.fax) ON CONFLICT (id) DO UPDATE SET number = NEW.fax;";
+    return asked({pre("CREATE TABLE faxes (id int PRIMARY KEY, number text);" +
+                      trigger("forward", "AFTER INSERT OR UPDATE ON users FOR EACH ROW " + when, forward) +
+                      trigger("back", "AFTER INSERT OR UPDATE ON faxes FOR EACH ROW",
+                              "UPDATE users SET fax = NEW.number WHERE id = NEW.id;") +
+                      "INSERT INTO faxes (id, number) SELECT id, fax FROM users " + where + " FOR SHARE;"),
+                  kDropOfFax});
+  };
+  EXPECT_EQ(with("", ""), "");
+  EXPECT_THAT(with("", "WHERE active ORDER BY id"), HasSubstr("A condition on users.active leaves some rows out"));
+  EXPECT_THAT(with("WHEN (NEW.active)", "WHERE active"), HasSubstr("A condition on users.active leaves some rows out"));
+}
+
 // ---- declared
 
 TEST(DropRule, TheReasonNamesEachOfSeveralDroppedObjects) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "base/join.h"
 #include "base/shell.h"
@@ -257,15 +258,51 @@ class Wording {
                     "UPDATE " + sql_name(holder(copy.table).name) + " SET " + sql_name(copy.column) + " = EXPRESSION;");
   }
 
+  // What the triggers on the table of `from` write from it into the table of `to`.
+  [[nodiscard]] std::vector<const Flow*> trigger_flows(HolderId from, HolderId to) const {
+    std::vector<const Flow*> flows;
+    const auto triggers = trace_.triggers.find(holder(from).table);
+    if (triggers == trace_.triggers.end()) return flows;
+    for (const Trigger& trigger : triggers->second) {
+      if (trigger.of_split || (trigger.ended && !trace_.in_release(*trigger.ended))) continue;
+      for (const Flow& flow : trigger.flows) {
+        const bool reaches = holder(to).table == to ? holder(flow.target).table == to : flow.target == to;
+        if (reaches && flow.kind != RowWrite::Kind::kDelete && trace_.reads(flow.all, from)) flows.push_back(&flow);
+      }
+    }
+    return flows;
+  }
+
+  // The columns whose conditions keep rows out of a move that has triggers in both directions. Empty for other moves.
+  [[nodiscard]] std::string filters_of_move() const {
+    std::vector<const Flow*> flows = trigger_flows(drop_.holder, doubt_.other);
+    const std::vector<const Flow*> back = trigger_flows(doubt_.other, drop_.holder);
+    if (flows.empty() || back.empty() || drop_.kind != Removal::Kind::kDrop) return {};
+    flows.insert(flows.end(), back.begin(), back.end());
+    flows.push_back(doubt_.copies.front().flow);
+    std::set<HolderId> filters;
+    for (const Flow* flow : flows) filters.insert(flow->filters.begin(), flow->filters.end());
+    filters.erase(drop_.holder);
+    filters.erase(doubt_.other);
+    const auto is_key = [&](HolderId id) { return holder(id).is_key; };
+    if (!std::ranges::all_of(filters, is_key)) std::erase_if(filters, is_key);  // the ORDER BY id after a WHERE
+    return join_text(filters, ", ", [&](HolderId id) { return trace_.named(id); });
+  }
+
   void write_copy(DropQuestion& question) const {
     question.answer = &kCopyLosesWrites;
     const bool is_two_way =
         std::ranges::all_of(doubt_.copies, [](const Copy& one) { return one.is_forwarded && one.is_copied_back; });
-    const char* gap = is_two_way ? "The triggers may miss some rows" : "No triggers keep both current";
+    const std::string filters = filters_of_move();
+    std::string gap = is_two_way ? "The triggers may miss some rows" : "No triggers keep both current";
+    if (!filters.empty()) gap = "A condition on " + filters + " leaves some rows out of the copy or its triggers";
     question.problem = act() + ", which " + there() + " reads to write " + other() + ". " + gap +
                        ", so a write during the rollout can be lost";
     question.question = "May writes to " + removed_name() + " or its copy be lost during the rollout?";
     question.instead = is_two_way ? way_to_complete() : edit_fix(needs_row_locks() ? kCopyLockedRows : kCopyBothWays);
+    if (!filters.empty())
+      question.instead =
+          edit_fix("copy every row: remove each condition on " + filters + " from the copy and the triggers");
     question.archive = way_to_archive();
     const Flow& copy = *doubt_.copies.front().flow;
     if (copy.writer && copy.writer->way_to_move && trace_.runs[copy.site.run].migration == question.migration &&
