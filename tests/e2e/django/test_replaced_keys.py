@@ -120,6 +120,47 @@ class ReplacedKeyTest(DeveloperCase):
         self.manage("migrate", "--pre-deploy")
         self.assertEqual(self.site.recorded(), ["0001_key", "0002_key"])
 
+    def generate(self, version, answers=""):
+        """Returns the output, and each new migration's stage with its operations."""
+        known = self.files()
+        self.models(Ticket=[version])
+        said = self.manage("makemigrations", answers=answers + "2\n" * 3)
+        new = [text for name, text in self.files().items() if name not in known and name.endswith(".py")]
+        return said, [re.findall(r'(?<= stage = ")\w+|(?<=migrations\.)\w+(?=\()', text) for text in new]
+
+    def test_a_key_that_keeps_its_name_stays_with_the_drop_behind_a_waiting_migration(self):
+        for version in (AB, SHAPES["same"].old):
+            self.generate(version)
+        self.assertEqual(self.generate(SHAPES["same"].new)[1], [["RemoveConstraint", "AddConstraint"]])
+
+    def test_a_key_that_keeps_its_name_follows_the_online_rename_of_its_column(self):
+        self.generate(SHAPES["same"].old)
+        _, written = self.generate(f"{A}; {C}" + unique("fields=['a', 'c']"), "y\n")
+        self.assertEqual(written, [["pre_deploy", "RenameField"], ["post_deploy"], ["RemoveConstraint", "AddConstraint"]])
+
+    def test_a_wider_key_follows_the_online_rename_of_its_column(self):
+        self.generate(SHAPES["renamed"].old)
+        _, written = self.generate(f"{A}; {C}" + named("new", "fields=['a', 'c']"), "y\n")
+        self.assertEqual(written, [["pre_deploy", "RenameField"], ["post_deploy", "AddConstraint"], ["RemoveConstraint"]])
+
+    def test_a_key_that_keeps_its_name_gets_a_warning_without_transactional_ddl(self):
+        self.generate(SHAPES["same"].old)
+        self.settings("from django.db.backends.postgresql.features import DatabaseFeatures\nDatabaseFeatures.can_rollback_ddl = False")
+        self.assertIn("give the new key another name", self.generate(SHAPES["same"].new)[0])
+
+    def test_another_apps_migration_between_the_two_keys_gets_a_warning(self):
+        self.site.apps += " teams"
+        self.site.write("teams/__init__.py", "")
+        for parent in ("team", "group"):
+            self.site.write(
+                "teams/models.py", f"from django.db.models import *\nclass {parent.title()}(Model): {parent}_name = TextField()"
+            )
+            self.models(Ticket=[f"{A}; {parent} = ForeignKey('teams.{parent}', CASCADE, null=True)" + unique(f"fields=['a', '{parent}']")])
+            said = self.manage("makemigrations", "shop", "teams", answers="2\n" * 9)
+            self.manage("migrate", "--ignore-gate")
+        self.assertIn("shop.ticket loses a unique key before it gets the new one", said)
+        self.manage("makemigrations", "--check")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -1,7 +1,7 @@
 """Orders the replacement of a unique key. Django drops the old key first, which is safe only within one transaction."""
 
 from dataclasses import dataclass, field
-from typing import Any, List, NamedTuple, Optional, Set, Tuple
+from typing import Any, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
@@ -18,11 +18,27 @@ class Replacements:
     """The operations that drop a model's unique keys and add others."""
 
     pairs: List[Tuple[Any, Any]] = field(default_factory=list)  # each addition with a removal that must not run before it
-    swaps: List[Any] = field(
-        default_factory=list
-    )  # the additions that need the removal first, as under the same name, and share its migration
+    swaps: List[Any] = field(default_factory=list)  # the additions that follow a removal in its migration, as under the same name
     implied: List[Any] = field(default_factory=list)  # the additions that old code cannot notice, because an old key is stricter
     gaps: List[str] = field(default_factory=list)  # the models whose old key has to go first
+
+    @property
+    def unasked(self) -> List[Any]:
+        """The additions that come before the deployment without a question, where they can."""
+        return [operation for operation in self.implied if operation not in self.swaps]
+
+    def warnings(self, can_roll_back: bool) -> Iterator[str]:
+        """About the tables that are without their key for a while. Unless DDL can be rolled back, a shared migration does not prevent that."""
+        for model in self.gaps:
+            yield (
+                f"{model} loses a unique key before it gets the new one, because another app's migration must run in between.\n"
+                "hint: To keep duplicates out, delete the new migrations. Run makemigrations for the new key and its fields, and then for the rest."
+            )
+        for name in () if can_roll_back else (one.constraint.name for one in self.swaps if isinstance(one, migrations.AddConstraint)):
+            yield (
+                f"this database commits the drop of the unique key {name} before it builds the new one, so a duplicate can get in.\n"
+                "hint: To keep duplicates out, delete the new migrations, give the new key another name, and rerun this command."
+            )
 
 
 class _Entry(NamedTuple):

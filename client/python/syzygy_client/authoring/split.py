@@ -16,7 +16,7 @@ from django.db.migrations.state import ProjectState
 from ..analysis.stage.config import Key
 from ..analysis.stage.constraints import together
 from ..analysis.stage.operations import advance
-from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambiguous
+from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambiguous, post
 from ..judging.inference import Inference
 from ..judging.reviewer import Reviewer
 from ..judging.waiting import Waiting
@@ -72,10 +72,11 @@ def split(
     waiting, ordered = Waiting(inference), _in_order(renames_first(changes))
     final = _after(waiting.state, ordered)
     reviewer = Reviewer(waiting.state.clone(), final, inference.connection)
-    steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, early_keys), online)
     replacements = replacements or Replacements()
-    _swap_early(steps, [operation for operation in replacements.swaps if operation in early_keys], replacements)
-    _assign_groups(steps, replacements)
+    unasked = [operation for operation in replacements.unasked if operation not in early_keys]
+    steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, [*unasked, *early_keys]), online)
+    _join_swaps(steps, replacements, early_keys)
+    _assign_groups(steps, replacements, unasked)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
         return [Staged(migration, question="could not be split: the parts would produce different models") for migration in ordered]
@@ -133,15 +134,19 @@ def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Hal
     return steps
 
 
-def _swap_early(steps: List[_Step], additions: List[Any], replacements: Replacements) -> None:
-    """If the author wants a key before the deployment, the weaker key whose name it takes must go then too, which needs a decision."""
+def _join_swaps(steps: List[_Step], replacements: Replacements, early_keys: Sequence[Any]) -> None:
+    """A key that takes another's name shares a migration with that one's removal, so the removal waits for whatever the new key needs."""
     for addition, removal in itertools.product(steps, steps):
-        is_swapped = addition.whole in additions and (addition.whole, removal.whole) in replacements.pairs
-        if is_swapped and removal.verdict.kind is Kind.POST_DEPLOY and removal.footprint.conflicts(addition.footprint):
+        is_swapped = addition.whole in replacements.swaps and (addition.whole, removal.whole) in replacements.pairs
+        if not (is_swapped and removal.footprint.conflicts(addition.footprint)):
+            continue
+        removal.footprint = removal.footprint._replace(uses=removal.footprint.uses | addition.footprint.uses)
+        removal.follows, addition.follows = [*removal.follows, *addition.follows], []
+        if addition.whole in early_keys and removal.verdict.kind is Kind.POST_DEPLOY:  # the weaker key must then go early too
             removal.verdict = ambiguous(f"{removal.verdict.why}: old code may rely on it", "drop-unique")
 
 
-def _assign_groups(steps: List[_Step], replacements: Replacements) -> None:
+def _assign_groups(steps: List[_Step], replacements: Replacements, unasked: List[Any]) -> None:
     for number, step in reversed(list(enumerate(steps))):
         needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
         step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
@@ -152,6 +157,8 @@ def _assign_groups(steps: List[_Step], replacements: Replacements) -> None:
             is_harmless = step.whole in replacements.implied or step.verdict.kind is not Kind.POST_DEPLOY
             step.verdict = EITHER if is_harmless else ambiguous(f"{step.verdict.why}, which old code may violate", step.verdict.rule)
         last = max(step.before, key=lambda earlier: earlier.group, default=None)
+        if last and last.group >= _Group.LATE and step.whole in unasked and step.verdict.kind is Kind.PRE_DEPLOY:
+            step.verdict = post(step.verdict.why, "new-unique")  # as for a key on a column that is being renamed
         step.group = max(_own_group(step), last.group if last else _Group.EARLY)
         if step.group is _Group.LATE and _asks_about_key(step):
             step.group = _Group.LATE_DROP

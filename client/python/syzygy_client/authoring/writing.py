@@ -75,18 +75,14 @@ class SplitsMigrations(BaseCommand):
             return changes
         ask_default = lru_cache(maxsize=None)(self._ask_default)
         replacements = add_keys_first(changes, before)
-        for model in replacements.gaps:
-            self.stderr.write(
-                f"warning: {model} loses a unique key before it gets the new one, because another app's migration must run in between.\n"
-                "hint: To keep duplicates out, delete the new migrations. Run makemigrations for the new key and its fields, and then for the rest."
-            )
-        implied = [operation for operation in replacements.implied if operation not in replacements.swaps]
-        self.interview.note_implied(implied)
-        staged, renames = self._split(changes, inference, before, ask_default, replacements, implied)
+        for warning in replacements.warnings(inference.connection.features.can_rollback_ddl):
+            self.stderr.write(f"warning: {warning}")
+        self.interview.note_implied(replacements.unasked)
+        staged, renames = self._split(changes, inference, before, ask_default, replacements, ())
         self._offer_to_keep_names(renames)
         questions = self.interview.questions([one.migration for one in staged])
         if early_keys := self.interview.early_keys(questions):
-            staged, _ = self._split(changes, inference, before, ask_default, replacements, [*implied, *early_keys])
+            staged, _ = self._split(changes, inference, before, ask_default, replacements, early_keys)
             questions = self.interview.questions([one.migration for one in staged])
         self._settle(questions)
         result: Changes = {app: [] for app in changes}
