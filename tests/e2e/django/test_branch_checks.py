@@ -88,6 +88,14 @@ class BranchTest(DeveloperCase):
         (said,) = self.about_order()
         self.assertNotIn("replace the dependency", said)
 
+    def test_a_constraint_stays_behind_the_code_that_may_repair_its_rows(self):
+        key = 'migrations.AddConstraint("Order", models.UniqueConstraint(fields=["size"], name="one_size"))'
+        for table, stays in (("shop_order", True), ("shop_site", False)):
+            self.sql("0002_late", f"DELETE FROM {table} WHERE id = 2", "0001_initial", "post_deploy")
+            self.site.step("0003_key", key, "0002_late", more='stage = "pre_deploy"')
+            self.manage("syzygysplit", "shop.0003_key")
+            self.assertEqual("0002_late" in self.files()["0003_key.py"], stays, table)
+
     def test_no_advice_asks_to_ship_what_may_have_shipped(self):
         for field in ("SmallIntegerField", "IntegerField"):
             self.manage("migrate")

@@ -45,6 +45,7 @@ class _Work(NamedTuple):
     drops_default: bool = False
     only_removes: bool = False
     key_fields: FrozenSet[str] = frozenset()  # of the unique keys that it adds or drops
+    constrains: FrozenSet[Key] = frozenset()  # the model whose existing rows must satisfy it
 
     def precedes(self, later: "_Work") -> bool:
         """Whether this waiting operation must run first."""
@@ -52,6 +53,8 @@ class _Work(NamedTuple):
             return self.footprint.conflicts(later.footprint._replace(words=frozenset()))
         if not self.key_fields.isdisjoint(later.footprint.words):  # an upsert needs the new key, and the old one may reject a row
             return True
+        if self.footprint.words and later.constrains and (not self.models or later.constrains <= self.models):
+            return True  # the code may repair the rows that the constraint would reject
         is_code_after_code = bool(self.footprint.words and later.footprint.words)
         have_other_rows = bool(self.models and later.models) and self.models.isdisjoint(later.models)
         return self.footprint.conflicts(later.footprint) or (is_code_after_code and not have_other_rows)
@@ -153,7 +156,9 @@ class Branching:
         only_removes = drops_default or isinstance(operation, _REMOVALS)
         used = (subject[-1].lower() for subject in touched.uses if subject[0] == "field")
         key_fields = frozenset(used if _changes_key(state.models.get((app, model_of(operation))), operation) else ())
-        return _Work(touched, _models_named(touched.words, state), drops_default, only_removes, key_fields)
+        is_constraint = isinstance(operation, (migrations.AddConstraint, migrations.AlterUniqueTogether))
+        constrains = frozenset([(app, model_of(operation) or "")] if is_constraint else ())
+        return _Work(touched, _models_named(touched.words, state), drops_default, only_removes, key_fields, constrains)
 
     def _drops_default(self, app: str, operation: Any, state: ProjectState) -> bool:
         model = state.models.get((app, model_of(operation)))
