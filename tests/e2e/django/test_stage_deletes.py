@@ -63,6 +63,17 @@ class DeleteTest(StagedTest):
         self.assertEqual(self.shop.query("SELECT count(*) FROM pg_constraint WHERE contype = 'f' AND conname LIKE 'shop_line%'"), [(1,)])
         self.assertEqual(self.shop.query(KEPT), [])
 
+    def test_ignore_gate_does_not_wait_for_a_table_that_only_the_trial_locks(self) -> None:
+        self.develop("Line(Model): order = ForeignKey(Order, CASCADE)")
+        self.manage("migrate")
+        latest = max(path.stem for path in Path(self.shop.scratch.path).glob("shop/migrations/0*.py"))
+        self.shop.step("0008_other", 'migrations.RunSQL("CREATE TABLE other ()")', latest, atomic=False, more='stage = "pre_deploy"')
+        self.shop.step("0009_less", 'migrations.DeleteModel("Line")', "0008_other")
+        with self.postgres.connect(self.shop.database) as writer, writer.transaction():
+            writer.execute("INSERT INTO shop_order DEFAULT VALUES")
+            self.manage("migrate", "shop", "0008_other", "--ignore-gate")
+        self.assertIn("0008_other", self.shop.recorded())
+
     def test_a_cascade_continues_along_older_relations_and_outlasts_a_rollback(self) -> None:
         older = "Crate(Model): pass", "Label(Model): crate = ForeignKey(Crate, CASCADE)"
         self.develop(*older)

@@ -10,13 +10,20 @@ from django.db import DatabaseError, OperationalError, transaction
 from django.db.migrations.operations.base import Operation
 from django.db.migrations.state import ProjectState
 
+from ...base.patching import replaced
+from ...database.backends import is_lock_timeout
 from ...database.fence import words_of
 from ...database.own_tables import WouldBePublished
 from ...online.migration import is_appended, run_deferred_sql
 
+LOCK_TIMEOUT = "50ms"  # it may lock tables that the migration leaves alone, and their writers queue behind it
+
 
 class Trial(Operation):
-    """PostgreSQL only. If the operation fails, that is a warning, because a release with downtime does not need it."""
+    """PostgreSQL only. If the operation fails, that is a warning, because a release with downtime does not need it.
+
+    If a table is busy, the operation is skipped.
+    """
 
     def __init__(self, operation: Any, warn: Callable[[str], None]) -> None:
         self._operation, self._warn = operation, warn
@@ -30,13 +37,17 @@ class Trial(Operation):
             return
         if self.follows_online_steps:  # it would run Django's deferred statements, which must not be rolled back
             run_deferred_sql(schema_editor)
-        alias = schema_editor.connection.alias
+        connection = schema_editor.connection
         try:
-            with transaction.atomic(using=alias):
+            # The applier's wrappers would retry a lock until it is free. Nothing here commits, so the fence does not need them.
+            with replaced(connection, "execute_wrappers", []), transaction.atomic(using=connection.alias):
+                with connection.cursor() as cursor:
+                    cursor.execute(f"SET LOCAL lock_timeout = '{LOCK_TIMEOUT}'")
                 self._operation.database_forwards(app_label, schema_editor, from_state, to_state)
-                transaction.set_rollback(True, using=alias)
-        except OperationalError:  # the applier handles a lock timeout or a lost connection
-            raise
+                transaction.set_rollback(True, using=connection.alias)
+        except OperationalError as error:
+            if not is_lock_timeout(error):  # the applier handles a cancellation or a lost connection
+                raise
         except (DatabaseError, WouldBePublished) as error:
             why = words_of(error) if isinstance(error, DatabaseError) else str(error)
             self._warn(f"while old code runs, migrate would fail at this migration of {app_label}: {why}")
