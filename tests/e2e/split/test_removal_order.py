@@ -55,6 +55,13 @@ class RemovalOrderTest(unittest.TestCase):
                     f"ALTER TABLE crates ADD CONSTRAINT on_shelf FOREIGN KEY {reference};\n",
                 )
 
+    def test_an_unrelated_key_does_not_hold_a_validation_behind_the_drop_of_a_column(self):
+        self.expect(
+            Outcome.SHIPS,
+            f"{LATE}ALTER TABLE crates DROP lane;\nALTER TABLE crates DROP CONSTRAINT crates_pkey;\n"
+            "ALTER TABLE crates ADD CONSTRAINT crates_pkey PRIMARY KEY (id);\nALTER TABLE crates ADD CHECK (id > 0);\n",
+        )
+
     def test_a_unique_index_is_swapped_under_its_foreign_key(self):
         key = "ALTER TABLE crates ADD CONSTRAINT by_code FOREIGN KEY (depot) REFERENCES shelves (code);\n"
         swap = "DROP INDEX one_code;\nCREATE UNIQUE INDEX one_code ON shelves (code) INCLUDE (note);\n"
@@ -67,6 +74,11 @@ class RemovalOrderTest(unittest.TestCase):
                 refusal = self.expect(Outcome.REFUSED, removal + REPLACE_GROSS, user)
                 self.assertIn("line 2 is pre_deploy, and drops function gross while that is still in use", refusal)
                 self.assertIn("give the new function another name, and drop the old one at the end of the file", refusal)
+
+    def test_a_check_that_calls_the_function_can_be_dropped_early(self):
+        change = f"ALTER TABLE crates DROP CONSTRAINT paid;\n{REPLACE_GROSS}ALTER TABLE crates DROP net;\n"
+        transcript = self.expect(Outcome.SHIPS, change, "ALTER TABLE crates ADD CONSTRAINT paid CHECK (gross(net) > 0);\n")
+        self.assertIn("drop the constraint before the deployment", transcript)
 
     def test_the_advice_for_such_a_function_ships(self):
         change = f"DROP INDEX by_gross;\n{NEW_GROSS}{BY_GROSS}".replace("gross(", "total(")

@@ -22,29 +22,30 @@ bool may_replace_key_late(const Context& context, const Action& key, const std::
          std::ranges::any_of(context.migration, retypes);
 }
 
-// Whether an earlier statement drops, after the deployment, the key that this foreign key would bind to, or the one
-// that the foreign key of the same name is bound to. That drop would fail if this statement ran first.
-bool follows_drop_of_referenced_key(const Context& context, const Action& key, const std::string& name) {
-  if (constraint_kind(key) != ConstraintKind::kForeignKey || !context.options.orders_removals) return false;
-  const auto old = context.initial.dependent(key.object, name);
-  const std::vector<std::string>& referenced = key.get<op::AddConstraint>().referenced;
+// Whether an earlier statement drops, after the deployment, the key that a foreign key to these columns binds to.
+bool is_key_dropped_late(const Context& context, const ObjectName& table, const std::vector<std::string>& columns) {
+  if (!context.options.orders_removals) return false;
   const auto drops_referenced_key = [&](const Action& drop) {
     const auto dropped = key_dropped_by(drop, context.initial);
-    if (!dropped) return false;
+    if (!dropped || !same_object(table, dropped->table)) return false;
     const KnownConstraint* primary = context.initial.primary_key_of(dropped->table);
     const bool is_primary = primary != nullptr && primary->name == drop.part;
     const auto constraint = context.memory.dropped_constraints.find(apart_key(drop.object, drop.part));
     // A unique constraint that is only restated is replaced before the deployment.
     if (!is_primary && constraint != context.memory.dropped_constraints.end() && !constraint->second) return false;
-    const auto is_dropped = [&](const ObjectName& table, const std::vector<std::string>& columns) {
-      return same_object(table, dropped->table) &&
-             (columns.empty() ? is_primary : std::ranges::is_permutation(columns, dropped->columns));
-    };
-    return is_dropped(key.other, referenced) || (old && is_dropped(old->other, old->referenced));
+    return columns.empty() ? is_primary : std::ranges::is_permutation(columns, dropped->columns);
   };
   return std::ranges::any_of(context.earlier(), [&](const Analysis& statement) {
     return std::ranges::any_of(statement.actions, drops_referenced_key);
   });
+}
+
+// The foreign key of that name must go before the key that it refers to, so its successor cannot be validated beside
+// it.
+bool goes_with_referenced_key(const Context& context, const Action& key, const std::string& name) {
+  const auto old = context.initial.dependent(key.object, name);
+  return constraint_kind(key) == ConstraintKind::kForeignKey && old &&
+         is_key_dropped_late(context, old->other, old->referenced);
 }
 
 // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
@@ -102,7 +103,8 @@ bool adds_check_or_foreign_key(const Context& context, const Action& action, con
 
 Replacement add_constraint(const Context& context, const Action& action, const ClassifiedAction& classified) {
   const std::string name = name_for(context, action);
-  const bool follows_key = follows_drop_of_referenced_key(context, action, name);
+  // An early foreign key would bind to the old key, and prevent its drop.
+  const bool follows_key = is_key_dropped_late(context, action.other, action.get<op::AddConstraint>().referenced);
   const bool waits_for_drop = follows_key || must_wait_for_drop(context, action, name);
   const bool is_wanted_early = !waits_for_drop && !classified.prepared && is_foreign_key_wanted_early(context, action);
   if (constraint_kind(action) == ConstraintKind::kForeignKey && context.is_partitioned(action.object)) {
@@ -122,8 +124,7 @@ Replacement add_constraint(const Context& context, const Action& action, const C
     const bool alone = command_count(context.statement) == 1 && !action.part.empty();  // if so, keep its text
     return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
   }
-  // The old foreign key must go with the key that it refers to, so the new one cannot be validated beside it.
-  const bool is_swapped = follows_key && context.memory.dropped_constraints.contains(apart_key(action.object, name));
+  const bool is_swapped = stage == Stage::kPostDeploy && goes_with_referenced_key(context, action, name);
   if (!on_new_column && can_verify(context, *apart) && !restates_key(context, action) && !is_swapped) {
     Pieces pieces;
     append_verified(context, pieces, stage, action, *apart);

@@ -139,11 +139,13 @@ class TouchFinder {
 
 bool removes_object(const Action& action) { return takes_away(action) && !action.is<op::ChangeRows, op::Truncate>(); }
 
-// Nothing depends on a CHECK, a foreign key, a default, a trigger or an index that is not unique.
-bool may_have_dependents(const Action& removal, const Schema& before) {
+// Nothing depends on a CHECK, a foreign key, a default, a trigger or an index that is not unique. The precaution for
+// a known key can put a validation behind the drop of a column, which is refused; the next attempt relies on its ties.
+bool may_have_dependents(const Action& removal, const SplitDraft& draft) {
+  const Schema& before = draft.schema;
   if (removal.is<op::DropConstraint>()) {
     const KnownConstraint* known = before.constraint(removal.object, removal.part);
-    return known == nullptr || is_key_kind(known->kind);
+    return known == nullptr || (is_key_kind(known->kind) && !draft.was_refused);
   }
   if (drops(removal, ObjectKind::kIndex)) {
     const KnownIndex* known = before.index(removal.object);
@@ -153,8 +155,11 @@ bool may_have_dependents(const Action& removal, const Schema& before) {
          (removal.is<op::Drop>() && !belongs_to_table(removal.object.kind));
 }
 
-bool reuses_name(const Action& action, const Schema& before) {
-  if (action.is<op::RenameConstraint>()) return before.constraint(action.object, new_name_of(action)) != nullptr;
+// A primary key that replaces another counts as the rename of a constraint, so the same holds for that.
+bool reuses_name(const Action& action, const SplitDraft& draft) {
+  const Schema& before = draft.schema;
+  if (action.is<op::RenameConstraint>())
+    return !draft.was_refused && before.constraint(action.object, new_name_of(action)) != nullptr;
   return action.is<op::RenameObject>() && before.exists(name_after(action));
 }
 
@@ -167,7 +172,12 @@ void find_touched(SplitDraft& draft, Schema schema) {
       schema.apply(draft.up.statements[applied].text, draft.effects[applied]);
     if (piece.rank == Piece::Rank::kScaffolding || piece.is(Piece::Role::kRepeats)) continue;
     TouchFinder finder(piece, schema);
-    for (const Action& action : piece.analysis.actions) finder.follow(action);
+    // The other actions of a swap only restate the indexes and constraints that the column keeps.
+    if (piece.is(Piece::Role::kSwaps)) {
+      finder.follow(piece.subject());
+    } else {
+      for (const Action& action : piece.analysis.actions) finder.follow(action);
+    }
   }
 }
 
@@ -229,9 +239,18 @@ std::unexpected<Error> refuse_tie(const SplitDraft& draft, const Piece& earlier,
       advice = "write the file without creating " + object + " and removing it again";
       break;
   }
-  auto refusal = draft.refuse(earlier.statement, "SPLIT_ORDER",
-                              "this statement is post_deploy, but " + line + " is pre_deploy, and " + harm,
-                              {edit_fix(advice), unsplit_fix()});
+  std::vector<Fix> fixes{edit_fix(advice), unsplit_fix()};
+  // The question about a postponed key comes only after the steps exist, and its answer would remove the conflict.
+  const bool can_go_early = draft.movable_keys.contains(earlier.statement) && !draft.answer_for(earlier.statement) &&
+                            earlier.subject().is<op::DropConstraint>();
+  if (can_go_early) {
+    fixes.insert(fixes.begin(),
+                 stage_fix("if old code works without the constraint, drop the constraint before the deployment",
+                           Stage::kPreDeploy));
+  }
+  auto refusal =
+      draft.refuse(earlier.statement, can_go_early ? "SPLIT_STAGE_NEEDED" : "SPLIT_ORDER",
+                   "this statement is post_deploy, but " + line + " is pre_deploy, and " + harm, std::move(fixes));
   refusal.error().metadata["other_line"] = std::to_string(draft.up.statements[later.statement].place.line);
   return refusal;
 }
@@ -245,7 +264,7 @@ void mark_removals(SplitDraft& draft) {
     for (const Action& action : piece.analysis.actions) {
       if (!removes_object(action)) continue;
       piece.removes = true;
-      piece.follows_removals |= may_have_dependents(action, draft.schema) || reuses_name(action, draft.schema);
+      piece.follows_removals |= may_have_dependents(action, draft) || reuses_name(action, draft);
     }
   }
   if (draft.pieces.size() < 2 || std::ranges::none_of(draft.pieces, &Piece::removes)) return;
