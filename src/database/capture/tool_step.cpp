@@ -210,18 +210,25 @@ class AddressCheck {
   const db::ToolRun& run_;
 };
 
+// Sequelize and many package scripts also have a task named db:migrate.
+bool migrates_rails_to_version(const Tool& tool, const std::string& id) {
+  const bool is_version = id.find_first_not_of("0123456789") == std::string::npos;
+  return is_version && tool.run_to.contains("db:migrate") && tool.run_to.contains("VERSION=") &&
+         !runs_one_migration(tool);
+}
+
 // Rails's db:migrate VERSION= also reverts every later migration.
 Result<void> check_reverts_nothing(const Tool& tool, const std::string& url, const db::TargetOptions& options,
                                    const std::string& id) {
-  if (!tool.run_to.contains("db:migrate") || runs_one_migration(tool)) return {};
+  if (!migrates_rails_to_version(tool, id)) return {};
   const migration::ToolTable& table = options.captured_table ? *options.captured_table : tool.history;
   const auto driver = SYZYGY_TRY(db::postgres_driver(url, options));
   SYZYGY_TRY(driver->connect());
+  // Rails reads only the leading digits, as in the row 1-reminders of a Redmine plugin.
+  const std::string version = "substring(" + db::quoted_identifier(table.id_column) + "::text from '^[0-9]+')::numeric";
   const db::Sql<void> begun = driver->begin_read();
   const db::Sql<db::Rows> later =
-      begun ? driver->query("select 1 from " + to_string(table) + " where " + db::quoted_identifier(table.id_column) +
-                                "::numeric > $1::numeric limit 1",
-                            {id})
+      begun ? driver->query("select 1 from " + to_string(table) + " where " + version + " > $1::numeric limit 1", {id})
             : std::unexpected(begun.error());
   driver->rollback();
   if (!later) return std::unexpected(db::to_error(later.error(), *driver, "read " + to_string(table)));

@@ -148,6 +148,7 @@ class Recovery(HoldTest):
             first, _, hotfix = self.releases(Rails, shop)
             database, settings = shop.site.database, Path(hotfix.root, "syzygy.toml")
             self.ends(0, first.syzygy("migrate", "--local", database=database))
+            sql(database, "INSERT INTO schema_migrations VALUES ('1-plugin')")
             written = settings.read_text()
             for stage, code, said in (("--pre-deploy", 65, "run_to"), ("--post-deploy", 80, "would revert the later migrations")):
                 settings.write_text(written.replace("db:migrate:up", "db:migrate"))

@@ -174,6 +174,12 @@ class ToolSteps(AlembicTest):
         self.assertNotIn("every migration", quiet.err)
         self.ends(0, project.syzygy("migrate", "--local", database=database, CODE="1"), "every migration")
 
+    def test_a_task_named_db_migrate_is_not_taken_for_that_of_rails(self) -> None:
+        project, database = self.applied("top_up")
+        settings = project.root / "syzygy.toml"
+        settings.write_text(settings.read_text().replace("alembic upgrade {id}", "echo db:migrate && alembic upgrade {id}"))
+        self.ends(0, project.syzygy("migrate", "--local", database=database), "db:migrate", "1 applied")
+
     def test_a_tool_step_never_migrates_another_database(self) -> None:
         project, database = self.applied("rebuild")
         own = self.database()
