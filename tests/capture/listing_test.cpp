@@ -145,7 +145,8 @@ TEST(PendingToolStep, IsPassedByAdditions) {
   for (const char* sql :
        {"ALTER TABLE a ADD z text", "ALTER TABLE a ADD z int NOT NULL DEFAULT 0", "CREATE INDEX ON a (x)",
         "CREATE TABLE c (id int REFERENCES b); CREATE UNIQUE INDEX ON c (id)", "CREATE VIEW v AS SELECT x FROM a",
-        "ALTER TABLE a ADD z int; CREATE UNIQUE INDEX ON a (x, z)", "CREATE TYPE mood AS ENUM ('ok')"})
+        "ALTER TABLE a ADD z int; CREATE UNIQUE INDEX ON a (x, z)", "CREATE TYPE mood AS ENUM ('ok')",
+        "CREATE TABLE c (id int); COMMENT ON TABLE c IS 'new'", "ALTER TABLE a ADD z int CHECK (z > 0)"})
     EXPECT_EQ(why_behind(kCleanUp, {sql}), "") << sql;
   EXPECT_EQ(
       why_behind(kCleanUp, {"ALTER TABLE a ADD z int",
@@ -158,7 +159,7 @@ TEST(PendingToolStep, HoldsUpWhatMayNeedItsRowsUnlessThatIsDeclared) {
   for (const char* sql :
        {"CREATE UNIQUE INDEX ON a (x)", "ALTER TABLE a ADD FOREIGN KEY (x) REFERENCES b", "UPDATE b SET id = 1",
         "ALTER TABLE a ALTER x SET NOT NULL", "CREATE TABLE c AS SELECT * FROM a", "ALTER TABLE a DROP y", "CALL f()",
-        "ALTER TABLE a ADD z int DEFAULT 1 REFERENCES b",
+        "ALTER TABLE a ADD z int DEFAULT 1 REFERENCES b", "ALTER TABLE a ADD z int CHECK (x IS NOT NULL)",
         "ALTER TABLE a ADD z int DEFAULT 1; CREATE UNIQUE INDEX ON a (x, z)",
         "CREATE TABLE IF NOT EXISTS a (x int); CREATE UNIQUE INDEX ON a (x)", "-- syzygy:tool\n"}) {
     SCOPED_TRACE(sql);
@@ -181,6 +182,25 @@ TEST(PendingToolStep, HoldsUpAnAdditionThatMeetsItsSql) {
                                      {"CALL create_tables()", "ALTER TABLE c ADD z int"}})
     EXPECT_THAT(why_behind(program, {before_deployment(sql)}), testing::HasSubstr("depends on 2")) << sql;
   EXPECT_EQ(why_behind("CREATE TABLE c ()", {"ALTER TABLE a ADD z int"}), "");
+}
+
+TEST(PendingToolStep, HoldsUpAForeignKeyThatItsTruncateWouldMeet) {
+  for (const char* sql :
+       {"ALTER TABLE a ADD z int REFERENCES b", "CREATE TABLE c (id int REFERENCES b)",
+        "CREATE TABLE c (id int UNIQUE REFERENCES b)", "CREATE TABLE c (id int, FOREIGN KEY (id) REFERENCES b)",
+        "ALTER TABLE a ADD z int; ALTER TABLE a ADD FOREIGN KEY (z) REFERENCES b"}) {
+    SCOPED_TRACE(sql);
+    EXPECT_THAT(why_behind("TRUNCATE b", {before_deployment(sql)}), testing::HasSubstr("TRUNCATE of table b"));
+    EXPECT_THAT(why_behind("TRUNCATE a CASCADE", {before_deployment(sql)}), testing::HasSubstr("TRUNCATE of table a"));
+    EXPECT_EQ(why_behind("TRUNCATE a", {before_deployment(sql)}), "");
+  }
+  EXPECT_EQ(why_behind("TRUNCATE b CASCADE", {"ALTER TABLE b ADD z int"}), "");
+}
+
+TEST(PendingToolStep, HoldsUpADefaultThatNeedsItsSequence) {
+  const std::string sql = "CREATE TABLE c (id int DEFAULT nextval('tickets'))";
+  EXPECT_THAT(why_behind("CREATE SEQUENCE tickets", {sql}), testing::HasSubstr("may use sequence tickets"));
+  EXPECT_EQ(why_behind("CREATE SEQUENCE invoices", {sql}), "");
 }
 
 TEST(PendingToolStep, IsPassedByNothingIfItsCommandMayRunOthers) {

@@ -6,6 +6,18 @@
 #include "migration/schema/names.h"
 
 namespace syzygy::migration::planning {
+namespace {
+
+// ADD z int CHECK (x > 0) constrains the values that the table already has.
+bool checks_other_columns(const Action& new_column) {
+  const auto is_own = [&](const std::string& column) { return column == new_column.part; };
+  return std::ranges::any_of(parts_of(new_column), [&](const Action& part) {
+    return constraint_kind(part) == ConstraintKind::kCheck &&
+           !std::ranges::all_of(part.get<op::Constraint>().columns, is_own);
+  });
+}
+
+}  // namespace
 
 bool Additions::follow(std::span<const Analysis> analyses) {
   bool only_adds = true;
@@ -27,13 +39,14 @@ bool Additions::is_addition(const Action& action) const {
   if (action.is<op::CreatePartition, op::CreateChildTable>()) return tables_.contains(key_of(action.other));
   if (tables_.contains(key)) return !action.is<op::Attach, op::Rename, op::SetSchema>();
   if (const auto* const column = action.as<op::AddColumn>()) {
-    if (!column->fills_itself) return !column->not_null;
+    if (!column->fills_itself) return !column->not_null && !checks_other_columns(action);
     return column->constraint == ConstraintKind::kNone && column->default_kind != DefaultKind::kFunction;
   }
   if (const auto* const constraint = action.as<op::Constraint>()) return holds_for_existing_rows(table, *constraint);
   if (action.is<op::ValidateConstraint>()) return constraints_.contains({key, action.part});
   if (action.is<op::SetDefault, op::DropNotNull>()) return columns_.contains({key, action.part});
   if (action.is<op::Create>()) return creates_new(action) && !action.is<op::CreateTrigger>();
+  if (action.is<op::AlterOther>()) return action.object.name.empty();  // COMMENT ON
   return action.is<op::AddEnumValue, op::Grant, op::CommentOnColumn, op::Session, op::Begin, op::Commit>();
 }
 

@@ -241,38 +241,42 @@ class ForwardPlanner {
       const Migration& earlier = *deferred->migration;
       if (!is_tool_step(earlier)) continue;
       if (const auto obstacle = obstacle_to_passing(request_, earlier, migration))
-        return must_follow(pending, *deferred, obstacle->why, obstacle->remedy);
+        return must_follow(pending, *deferred, *obstacle);
     }
     if (!is_tool_step(migration)) return {};
     if (pending.stage != PlanStage::kPreDeploy) {
-      return must_follow(pending, *blocked.in_order.front(), migration.id.value + " is a tool step",
-                         "Correct either stage with -- syzygy:stage");
+      return must_follow(pending, *blocked.in_order.front(),
+                         {migration.id.value + " is a tool step", "Correct either stage with -- syzygy:stage"});
     }
     if (migration.depends) return {};
     for (const Pending* deferred : blocked.in_order) {
       const std::string doubt = doubt_about_passing(pending.read, deferred->migration->id, deferred->read);
       if (doubt.empty()) continue;
       return must_follow(
-          pending, *deferred, migration.id.value + " is a tool step, and " + doubt,
-          "If the program may run before every pending post-deploy step, add -- syzygy:depends none to " +
-              migration.up.path);
+          pending, *deferred,
+          {migration.id.value + " is a tool step, and " + doubt,
+           "If the program may run before every pending post-deploy step, add -- syzygy:depends none to " +
+               migration.up.path,
+           true});
     }
     return {};
   }
 
-  [[nodiscard]] Result<void> must_follow(const Pending& pending, const Pending& by, const std::string& why,
-                                         const std::string& remedy) const {
+  [[nodiscard]] Result<void> must_follow(const Pending& pending, const Pending& by,
+                                         const ToolStepObstacle& obstacle) const {
     const Migration& migration = *pending.migration;
+    std::map<std::string, std::string> metadata{{"id", migration.id.value},
+                                                {"file", migration.up.path},
+                                                {"depends_on", by.migration->id.value},
+                                                {"depends_on_file", by.migration->up.path},
+                                                {"why", obstacle.why}};
+    if (obstacle.lacks_declaration) metadata.emplace("remedy", obstacle.remedy);
     return refuse("PLAN_AMBIGUOUS",
                   "migration " + named(migration.id, pending.decision) + " must follow " +
                       named(by.migration->id, by.decision) + ", which " + flag_of(request_.stage) +
-                      " does not apply, because " + why + ". " + remedy + "; or " + first_the_other(by) +
-                      for_hotfix(by),
-                  {{"id", migration.id.value},
-                   {"file", migration.up.path},
-                   {"depends_on", by.migration->id.value},
-                   {"depends_on_file", by.migration->up.path},
-                   {"why", why}});
+                      " does not apply, because " + obstacle.why + ". " + obstacle.remedy + "; or " +
+                      first_the_other(by) + for_hotfix(by),
+                  std::move(metadata));
   }
 
   // It prints no whole command, because this release is not deployed, and so cannot vote.
@@ -281,8 +285,7 @@ class ForwardPlanner {
     const std::string& id = by.migration->id.value;
     return "\nFor a hotfix during the hold, the fastest safe way is to run " + id +
            " now. That still waits for old instances, but the previous release may not work afterwards. In every "
-           "region, "
-           "rerun the deployed release's migrate --post-deploy with these flags: --to " +
+           "region, rerun the deployed release's migrate --post-deploy with these flags: --to " +
            shell_argument(id) + " --hold 0";
   }
 

@@ -52,7 +52,8 @@ bool only_adds(const PlanRequest& request, const Migration& tool_step, const Mig
   const Migration* first_step = later.step > 1 ? &later - (later.step - 1) : &later;
   Additions before;
   for (const Migration& between : std::span(&tool_step + 1, first_step)) {
-    if (between.step <= 1) follow_script(request, original_of(between), before);
+    // A baseline creates the tables that are in use.
+    if (between.step <= 1 && !between.baseline) follow_script(request, original_of(between), before);
   }
   // The steps of an addition have guards and helpers. A migration that also drops may have steps that only add.
   if (Additions whole = before; follow_script(request, original_of(later), whole)) return true;
@@ -64,6 +65,41 @@ bool only_adds(const PlanRequest& request, const Migration& tool_step, const Mig
 bool renames(const PlanRequest& request, const Migration& migration) {
   const auto read = read_script(request, original_of(migration).up);
   return read && has_action(*read, [](const Action& action) { return action.is<op::Rename, op::SetSchema>(); });
+}
+
+// A foreign key makes TRUNCATE fail. With CASCADE, it empties the key's table too, through any chain of keys.
+bool refers_to_truncated(const Action& action, const Action& truncate) {
+  const auto refers = [&](const Action& part) { return refers_to_truncated(part, truncate); };
+  if (std::ranges::any_of(parts_of(action), refers)) return true;
+  return constraint_kind(action) == ConstraintKind::kForeignKey &&
+         (truncate.cascade || action.other.name == truncate.object.name);
+}
+
+// How the later migration meets an action of the program, where no footprint shows that. Empty if it does not.
+std::string hidden_conflict(const Action& of_program, const Read& later) {
+  const bool creates_sequence = of_program.is<op::Create>() && of_program.object.kind == ObjectKind::kSequence;
+  for (std::size_t i = 0; i < later.analyses.size(); ++i) {
+    const auto refers = [&](const Action& action) { return refers_to_truncated(action, of_program); };
+    if (of_program.is<op::Truncate>() && std::ranges::any_of(later.analyses[i].actions, refers))
+      return "adds a foreign key that may meet that tool step's TRUNCATE of " + describe(of_program.object);
+    // nextval() names its sequence in a string.
+    const std::string& text = later.statements[i].text;
+    if (creates_sequence && text.contains(of_program.object.name))
+      return "may use " + describe(of_program.object) + ", which that tool step creates";
+  }
+  return {};
+}
+
+std::string hidden_conflict(const PlanRequest& request, const Migration& tool_step, const Migration& later) {
+  const auto program = read_script(request, tool_step.up);
+  const auto added = read_script(request, later.up);
+  if (!program || !added) return {};
+  for (const Analysis& analysis : program->analyses) {
+    for (const Action& action : analysis.actions) {
+      if (std::string conflict = hidden_conflict(action, *added); !conflict.empty()) return conflict;
+    }
+  }
+  return {};
 }
 
 bool can_be_passed(const PlanRequest& request, const Migration& tool_step) {
@@ -84,13 +120,17 @@ std::optional<ToolStepObstacle> obstacle_to_passing(const PlanRequest& request, 
     return ToolStepObstacle{"run_to is not known to run only that tool step",
                             "Under [capture] in syzygy.toml, set run_to to the command that syzygy init writes"};
   }
-  if (later.depends || (!is_tool_step(later) && only_adds(request, tool_step, later))) return std::nullopt;
+  if (later.depends) return std::nullopt;
   const std::string id = migration_id(later.id).value;
+  if (const std::string conflict = hidden_conflict(request, tool_step, later); !conflict.empty())
+    return ToolStepObstacle{id + " " + conflict, change_files};
+  if (!is_tool_step(later) && only_adds(request, tool_step, later)) return std::nullopt;
   if (renames(request, later)) return ToolStepObstacle{id + " renames what that tool step may use", change_files};
   return ToolStepObstacle{id + (is_tool_step(later) ? " is a tool step too"
                                                     : " does more than add, and so may need that tool step's result"),
                           "If it may run before every pending post-deploy step, add -- syzygy:depends none to " +
-                              original_of(later).up.path + (later.step > 0 ? " and split it again" : "")};
+                              original_of(later).up.path + (later.step > 0 ? " and split it again" : ""),
+                          true};
 }
 
 bool may_conflict_with_additions(const Read& tool_step) {

@@ -16,8 +16,9 @@ namespace syzygy::migration::planning {
 std::string doubt_about_passing(const Read& tool_step, const StepId& deferred_id, const Read& deferred);
 
 struct ToolStepObstacle {
-  std::string why;     // completes "because ..."
-  std::string remedy;  // a sentence without its full stop
+  std::string why;                 // completes "because ..."
+  std::string remedy;              // a sentence without its full stop
+  bool lacks_declaration = false;  // so the author of the later migration can apply the remedy
 };
 
 // Why `later` cannot run while the tool step is pending. The caller still compares their footprints, or the declared
