@@ -36,13 +36,11 @@ class RestoreAdviser {
     name_lost_sources();
     name_left_out_columns();
     name_conflicts();
-    if (holds_moved_values()) {
-      offer_export();
-      offer_overwrite();
-    } else {
-      offer_partial();
-      offer_export();
-    }
+    // The last message of a run that has overwritten values says where those are.
+    if (restored_.is_refused) offer_export();
+    if (!holds_moved_values() || partial_returns_sources()) offer_partial();
+    if (holds_moved_values()) offer_overwrite();
+    if (!restored_.is_refused) offer_export();
   }
 
  private:
@@ -62,16 +60,20 @@ class RestoreAdviser {
 
   [[nodiscard]] bool holds_moved_values() const { return restored_.rows_with(dropped::kSourceMissing) > 0; }
 
+  [[nodiscard]] bool partial_returns_sources() const {
+    return std::ranges::all_of(restored_.found.missing, &dropped::MissingSource::needs_partial);
+  }
+
   [[nodiscard]] bool has_overwritten() const { return restored_.overwritten > 0 || restored_.kept_until; }
 
   // Why it cannot return, and what would bring it back.
   [[nodiscard]] std::string fate_of(const dropped::MissingSource& source) const {
     const std::string rows = quantity(source.rows, "row");
-    if (source.copy.empty()) return "whose old values cannot return in " + rows + ".";
+    if (source.copy.empty())
+      return "whose old values cannot return in " + rows + (source.needs_partial ? " without --partial." : ".");
     const dropped::Copy& copy = copy_named(source.copy);
     if (!copy.is_change_log())
-      return fmt::format("which was restored only in part: {} of its copy {} not returned.", rows,
-                         source.rows == 1 ? "has" : "have");
+      return "which was restored only in part, or has changed since: it lacks the values of " + rows + " of its copy.";
     const std::string cause =
         fmt::format("where {} {} has since changed or deleted {}", copy.by_revert ? "the revert of" : "migration",
                     escape_controls(copy.migration), rows);

@@ -173,6 +173,17 @@ class Refusals(MovesTest):
         self.assertEqual(self.numbers(), GUESTS)
         self.restore("0002", "--partial", "--overwrite", said=["overwrote 3 values", WARNING])
 
+    def test_partial_returns_a_source_if_another_column_was_written(self):
+        self.release(TABLES, COPY + "UPDATE guests SET prefs = prefs - 'tel', n = 2 WHERE id > 0;")
+        self.sql("UPDATE guests SET n = 3 WHERE id <= 3")
+        refused = self.assert_refused("0002", said=["cannot return in 3 rows without --partial"])
+        self.sql(f"UPDATE guests SET prefs = NULL WHERE id = {GUESTS}")
+        self.assertNotIn("--partial", self.assert_refused("0002", said=["cannot return in 4 rows"]).out)
+        self.assert_refused("0002", "--partial", said=["cannot return in 1 row."])
+        self.sql(f"""UPDATE guests SET prefs = '{{"lang": "en"}}' WHERE id = {GUESTS}""")
+        self.take_advice(refused, "syzygy dropped restore 0002 --partial")
+        self.assertEqual((self.numbers(), self.sql("SELECT count(phone) FROM badges")), (GUESTS, [(0,)]))
+
     def test_a_source_that_a_later_migration_has_cleared(self):
         self.release(TABLES, COPY)
         self.migrate(POST + CLEAR)
@@ -198,7 +209,7 @@ class Refusals(MovesTest):
         self.migrate(POST + "DROP TABLE cards;")
         self.sql("DELETE FROM clerks WHERE id <= 3")
         self.restore("cards")
-        self.assert_refused("0002", said=["cards, which was restored only in part: 3 rows"])
+        self.assert_refused("0002", said=["cards, which was restored only in part", "values of 3 rows"])
         self.sql("INSERT INTO clerks VALUES (1), (2), (3);" + REUSE)
         self.restore("0002")
 
@@ -207,7 +218,7 @@ class Refusals(MovesTest):
         self.migrate(POST + "ALTER TABLE cards DROP tel;")
         self.sql("ALTER TABLE cards ADD tel text; UPDATE cards SET tel = 'later' WHERE id <= 3")
         self.restore("cards.tel", "--into-existing")
-        self.assert_refused("0002", said=["cards.tel, which was restored only in part: 3 rows"])
+        self.assert_refused("0002", said=["cards.tel, which was restored only in part", "values of 3 rows"])
 
     def test_the_reads_of_an_earlier_version(self):
         for migration, flags in ((COPY + CLEAR, []), (IN_ROW, ["--partial"])):
@@ -234,6 +245,7 @@ class Surprises(MovesTest):
         with self.frozen_restore("restore.planned", "--partial") as restore:
             self.sql(WRITE)
         self.assertEqual(restore.wait(), REFUSED, restore.output())
+        self.assertIn(WARNING, restore.output().splitlines()[-1])
         self.assert_refused("0002", said=["cannot return in 3 rows"])  # although those rows have returned in part
         self.assertEqual(self.numbers(), GUESTS)
 

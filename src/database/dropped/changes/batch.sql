@@ -75,7 +75,7 @@ begin
     if wanted_role <> current_setting('session_replication_role') then perform set_config('session_replication_role', wanted_role, true); end if;
 
     begin
-      insert into {work}_outcomes (job, id, outcome, overwritten, is_torn) select * from unnest(chunk_jobs) job, {work}_judge(chunk, job);
+      insert into {work}_outcomes (job, id, outcome, overwritten, is_torn, rewritten) select * from unnest(chunk_jobs) job, {work}_judge(chunk, job);
       if has_holds then
         update {work}_outcomes set outcome = 'source_missing' where id = any (array(select id from {work}_held where id = any (chunk))) and outcome in {due};
       end if;

@@ -83,7 +83,7 @@ begin
   analyze {work}_later;
 
   create unlogged table {work}_moves (relation oid, number text, object text, source_relation oid, source_number text, source_object text,
-    logged_number int, copy text, is_in_row boolean, is_shown boolean, missing bigint);
+    logged_number int, copy text, is_in_row boolean, is_shown boolean, missing bigint, needs_partial boolean);
   if is_live then
     {heirs};
     {sources};

@@ -18,7 +18,7 @@ where source in (select source from {work}_derived join {work}_forms using (rela
 order by source)sql";
 
 constexpr std::string_view kMissingSourcesQuery = R"sql(select /* syzygy */ source_object,
-  string_agg(distinct object, ', ' order by object), copy, max(missing), bool_and(is_in_row)
+  string_agg(distinct object, ', ' order by object), copy, max(missing), bool_and(is_in_row), bool_and(needs_partial is true)
 from {work}_moves where missing > 0 group by copy, source_object order by length(copy) desc, copy desc, 1)sql";
 
 constexpr std::string_view kConflictsQuery = R"sql(select /* syzygy */ table_name, index_name, count(*),
@@ -46,7 +46,8 @@ db::Sql<Findings> read_findings(CopySession& session, const std::string& work) {
   Findings found;
   for (const db::Row& row : inserted) found.inserted.push_back({row[0], count_in(row[1])});
   for (const db::Row& row : lost) found.lost.push_back({row[0], row[1], row[2] == "t", row[3], row[4] == "t"});
-  for (const db::Row& row : missing) found.missing.push_back({row[0], row[1], row[2], count_in(row[3]), row[4] == "t"});
+  for (const db::Row& row : missing)
+    found.missing.push_back({row[0], row[1], row[2], count_in(row[3]), row[4] == "t", row[5] == "t"});
   for (const db::Row& row : conflicts) found.conflicts.push_back({row[0], row[1], count_in(row[2]), row[3]});
   for (const db::Row& row : removals) found.removals.push_back(row[0]);
   found.can_detach = detachable.front().front() == "t";

@@ -29,7 +29,8 @@ struct MissingSource {
   std::string destinations;  // "badges.phone, badges.fax"
   std::string copy;          // the newer log or the restored copy that has those rows; empty: the migration's own logs
   std::uint64_t rows = 0;
-  bool is_in_row = false;  // each value has stayed in its row
+  bool is_in_row = false;      // each value has stayed in its row
+  bool needs_partial = false;  // --partial would return it, because only other columns of those rows were written later
 };
 
 // Rows that hold unique values which missing rows need.

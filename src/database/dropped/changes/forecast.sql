@@ -3,7 +3,8 @@ declare
   task record;
 begin
   for task in select job, judgement from {work}_jobs where judgement is not null loop
-    execute format('insert /* syzygy */ into {work}_outcomes (job, id, outcome, overwritten, is_torn) select %s, * from (%s) judged', task.job, task.judgement);
+    execute format('insert /* syzygy */ into {work}_outcomes (job, id, outcome, overwritten, is_torn, rewritten) select %s, * from (%s) judged',
+      task.job, task.judgement);
   end loop;
   analyze {work}_outcomes;
 

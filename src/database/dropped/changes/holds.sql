@@ -3,12 +3,15 @@
 -- holds all rows of a move. A move within a row needs no hold: statements.sql judges it with that row.
 begin
   -- In one table, a row that has both the source and the moved value is taken to have moved its own.
+  -- --partial returns the source if only another column, such as updated_at, was written since. A journal does not record which one was.
   with skipped as materialized (
-    select relation, before, after, is_torn from {work}_outcomes join {work}_nets using (job, id) join {work}_forms using (form)
+    select relation, before, after, outcome, is_torn, rewritten from {work}_outcomes join {work}_nets using (job, id) join {work}_forms using (form)
     where outcome = 'partial' or outcome not in {returned} and outcome <> 'left_to_trigger')
-  update {work}_moves move set missing = (
-    select count(*) from skipped net where net.relation = source_relation and case
+  update {work}_moves move set (missing, needs_partial) = (
+    select count(*), bool_and(outcome = 'written_later' and source_number <> all (rewritten))
+    from skipped net where net.relation = source_relation and case
       when source_number = '0' then after is null
+      when outcome = 'partial' and source_number <> all (rewritten) then false
       when (before ->> source_number is not null and before -> source_number <> after -> source_number) is not true then false
       when is_in_row then is_torn and {overwrites}
       else net.relation <> move.relation or {overwrites} is not true end)

@@ -57,8 +57,8 @@ begin
   drop table {work}_waves, {work}_stages;
   create unlogged table {work}_position as select 0::bigint as passed, null::int as chunk_size, null::text as rewind;
 
-  execute format('create function {work}_judge(bigint[], int) returns table (judged bigint, judged_as text, judged_values int, judged_torn boolean)
-    language plpgsql as %L', (
+  execute format('create function {work}_judge(bigint[], int)
+    returns table (judged bigint, judged_as text, judged_values int, judged_torn boolean, judged_rewritten text[]) language plpgsql as %L', (
     select concat('begin ', string_agg(format('if $2 = %s then return query /* syzygy */ %s; end if;', job, judgement), ' '), ' end')
     from {work}_jobs where judgement is not null));
   execute format('create function {work}_write(bigint[], int[]) returns table (written bigint, written_exactly boolean) language plpgsql as %L', (

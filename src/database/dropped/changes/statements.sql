@@ -4,12 +4,13 @@
 -- Creates _columns, _jobs, and _outcomes, which gets a row for each net change that has been decided. There, `is_earlier` marks
 -- one that an earlier restore has returned, and `is_detachable` one that --partial would return without a reference. `overwritten` counts the values
 -- other than NULL that writing the row replaces. It `is_torn` if one of them was moved from a column of the row that has been written since.
+-- `rewritten` has the numbers of the row's columns that are the source of a move, and have been written since.
 declare
   request jsonb := current_setting('syzygy.request');
   is_real boolean := request ->> 'mode' = 'restore';
 begin
   create unlogged table {work}_outcomes (id bigint primary key, job int, outcome text, detail text,
-    is_earlier boolean default false, is_detachable boolean default false, overwritten int, is_torn boolean);
+    is_earlier boolean default false, is_detachable boolean default false, overwritten int, is_torn boolean, rewritten text[]);
   create unlogged table {work}_held (id bigint primary key);  -- see holds.sql
   insert into {work}_outcomes select id, job, verdict, null, verdict in {returned} from {work}_nets where verdict is not null;
 
@@ -38,6 +39,7 @@ begin
     (form, number) in (table written) and number <> all (read_only) as is_written,
     (relation, attnum) in (table {work}_stamps) as is_stamp,
     (relation, number) in (select relation, number from {work}_derived) as is_derived,
+    (relation, number) in (select source_relation, source_number from {work}_moves) as is_source,
     format('(net.before ->> %L)::%s', number, type) as old_value,
     format('net.before -> %1$L <> net.after -> %1$L', number) as is_changed,
     format(holds, live_text, name, 'before', number, type) as holds_old,
@@ -110,9 +112,9 @@ begin
     join (select form, number as source_number, is_changed, holds_new, holds_old from {work}_columns where not is_stamp) source using (form, source_number)
   where is_in_row and copy is null and not filled.is_stamp group by form;
 
-  -- `judgement` returns each row's ID, outcome, `overwritten` and `is_torn`. `change` is for a WITH query named job_N. `comparison` reads that, and
-  -- returns the ID of each row that was written, and whether it equals the copy. `change` looks for references again, because `judgement` does not
-  -- see one that was committed while it waited for the row's lock.
+  -- `judgement` returns each row's ID, outcome, `overwritten`, `is_torn` and `rewritten`. `change` is for a WITH query named job_N. `comparison` reads
+  -- that, and returns the ID of each row that was written, and whether it equals the copy. `change` looks for references again, because `judgement` does
+  -- not see one that was committed while it waited for the row's lock.
   update {work}_jobs jobs set (judgement, change, comparison) = (
     select format($$select net.id, case when state.is_due is null then 'row_gone'
           when net.is_left and (state.is_due or state.is_newer) then 'left_to_trigger'
@@ -121,16 +123,18 @@ begin
           when state.is_torn and not %L then 'source_missing'
           when state.is_referenced then 'referenced'
           when state.is_newer then 'partial' when not state.is_due then 'already_back' when state.is_restamped then 'altered' else 'restored' end,
-          state.overwritten, state.is_torn
+          state.overwritten, state.is_torn, state.rewritten
         from {work}_nets net left join lateral (
-          select (%s) is true, (%s) is true, (%s) is true, (%s) is true, %s, (%s) is true, %s from %s sought, %s live where %s %s
-        ) state (is_due, is_newer, is_restamped, is_last_copy, overwritten, is_torn, is_referenced) on true where %s$$,
+          select (%s) is true, (%s) is true, (%s) is true, (%s) is true, %s, (%s) is true, array_remove(array[%s]::text[], null), %s
+          from %s sought, %s live where %s %s
+        ) state (is_due, is_newer, is_restamped, is_last_copy, overwritten, is_torn, rewritten, is_referenced) on true where %s$$,
         request ->> 'partial', request ->> 'overwrites', coalesce(string_agg(is_due, ' or '), 'false'),
         coalesce(string_agg(is_newer, ' or ') filter (where not is_stamp), 'false'),
         coalesce(string_agg(is_newer, ' or ') filter (where is_stamp), 'false'),
         coalesce(string_agg(format('%s and net.after ->> %L is not null', is_due, number), ' or ') filter (where is_derived and not is_stamp), 'false'),
         coalesce(string_agg(format('((net.after ->> %L is not null and %s) is true)::int', number, is_due), ' + '), '0'),
-        coalesce(tears_move, 'false'), coalesce(clears_reference, 'false'), sought, target_rows, is_found,
+        coalesce(tears_move, 'false'), string_agg(format('case when %s then %L end', is_newer, number), ', ') filter (where is_source),
+        coalesce(clears_reference, 'false'), sought, target_rows, is_found,
         case when not is_real then '' when clears_reference is null then 'for no key update of live' else 'for update of live' end, is_chosen),
       'update ' || target_rows || ' live set '
         || string_agg(format('%s = case when %s then %s else live.%1$s end', name, is_due, old_value), ', ')
@@ -150,7 +154,7 @@ begin
   -- A column that was added since gets the value that it gave the other rows. Django drops its default at once.
   update {work}_jobs jobs set (judgement, change, comparison) = (
     select format($$select net.id, case when %L and exists (select from %s sought, %s live where %s offset 0) then 'key_reused'
-          when net.is_detached then 'detached' else 'restored' end, 0, false
+          when net.is_detached then 'detached' else 'restored' end, 0, false, null::text[]
         from {work}_nets net where %s$$, has_key, sought, target_rows, is_found, is_chosen),
       format('insert into %s as live (%s) overriding system value select %s from {work}_nets net where %s returning row(%s)::text as image',
         target, string_agg(name, ', '), string_agg(old_value, ', '), is_chosen, string_agg('live.' || name, ', ')),
