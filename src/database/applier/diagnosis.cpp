@@ -40,10 +40,11 @@ void check_unfinished_work(const history::Snapshot& snap, const migration::Comma
       findings.push_back({"unfinished step", true, "step " + begun.id.value + ": " + begun.ended, ""});
       continue;
     }
-    if (begun.reached.starts_with(kIndexBegun)) {
-      findings.push_back(
-          {"unfinished step", true,
-           "step " + begun.id.value + " builds or drops an index; if it was interrupted, the next run resumes it", ""});
+    const bool adds_key = begun.reached.starts_with(kKeyAdded);
+    if (adds_key || begun.reached.starts_with(kIndexBegun)) {
+      const std::string work = adds_key ? " validates a foreign key" : " builds or drops an index";
+      findings.push_back({"unfinished step", true,
+                          "step " + begun.id.value + work + "; if it was interrupted, the next run resumes it", ""});
       continue;
     }
     findings.push_back({"unfinished step", false,

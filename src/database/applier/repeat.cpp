@@ -11,6 +11,7 @@
 #include "migration/effects/operation_traits.h"
 #include "migration/source/step_identity.h"
 #include "migration/sql/generated/split_output.h"
+#include "migration/sql/generated/validation.h"
 
 namespace syzygy::applier {
 namespace {
@@ -143,8 +144,13 @@ std::string index_begun(const migration::PlannedStep& step) {
   return std::string(kIndexBegun) + step.step.content.substr(0, kFingerprint);
 }
 
+// The step's own checksum would change with any edit of its migration, such as a new comment.
 std::string key_added(const migration::PlannedStep& step) {
-  return std::string(kKeyAdded) + step.step.content.substr(0, kFingerprint);
+  std::string additions;
+  for (const migration::Statement& statement : step.statements) {
+    if (const auto key = migration::read_validation(statement.text)) additions += key->add();
+  }
+  return std::string(kKeyAdded) + sha256_hex(additions).substr(0, kFingerprint);
 }
 
 std::string ReachedMarks::after(std::size_t done) {

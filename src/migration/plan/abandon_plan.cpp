@@ -91,9 +91,8 @@ std::string leftover_of_first_step(const Migration& first, const Abandonment& ab
     const auto validation = read_validation(statement.text);
     // A key under its final name may be an administrator's.
     if (!validation || (!validation->replaces && abandonment.building.empty())) continue;
-    return ". If its first step was interrupted, a constraint remains, and rejects the writes that violate it. To "
-           "remove "
-           "it, run:\n" +
+    return ". If its first step was interrupted, a constraint remains, and rejects the writes that violate it. "
+           "To remove it, run:\n" +
            validation->drop() + ";";
   }
   return "";

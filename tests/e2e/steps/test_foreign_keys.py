@@ -67,6 +67,25 @@ class ForeignKeys(StepsTest):
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql(VALID), [("its_plan", True)])
 
+    def test_an_interrupted_key_resumes_after_an_edit_of_its_migration(self):
+        project = self.started(base=f"{BASE}INSERT INTO plans VALUES ('free');\n")
+        self.split(project, f"{KEY};\n")
+        project.run(*LOCAL, SYZYGY_KILL_AT="target_batch_after_commit")
+        doctor = project.run("doctor", "--database", project.env["DATABASE_URL"])
+        self.assertRegex(doctor.out, "ok +unfinished step: step 0002 validates a foreign key")
+        self.split(project, f"-- Every tier is a plan.\n{KEY};\n")
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql(VALID), [("its_plan", True)])
+
+    def test_an_interrupted_key_that_gets_a_cleanup_is_removed_as_the_error_advises(self):
+        project = self.started(base=BASE)
+        self.split(project, f"{KEY};\n")
+        project.run(*LOCAL, SYZYGY_KILL_AT="target_batch_after_commit")
+        self.split(project, f"INSERT INTO plans VALUES ('free');\n{KEY};\n", "--stage", "post_deploy")
+        project.sql(re.search(r"(?m)^ALTER TABLE .*;", self.ends(80, project.run(*LOCAL), "already exists").err)[0])
+        self.ends(0, project.run(*LOCAL))
+        self.assertEqual(project.sql(VALID), [("its_plan", True)])
+
     def test_abandon_drops_the_key_of_a_later_step_that_was_interrupted(self):
         project = self.started(base=BASE)
         self.split(project, f"CREATE INDEX users_tier ON users (tier);\n{KEY};\n")

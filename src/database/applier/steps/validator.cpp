@@ -41,16 +41,22 @@ EarlyResult ConstraintValidator::add_key(std::size_t index, const migration::Val
   // The operator may have dropped the key of an interrupted run, as its warning advises.
   const std::string add_unless_there =
       "DO $syzygy$ BEGIN " + key.add() + "; EXCEPTION WHEN duplicate_object THEN NULL; END $syzygy$";
-  return with_locks(index, {key.add()}, Leftover::kNothing,
-                    [&](LockWaiter& waiter, const db::RunOptions& waits) -> db::Sql<void> {
-                      const StepId& id = step_.step.id;
-                      const auto mark = SYZYGY_TRY(ledger_.begun(id));
-                      const bool resumes = mark && mark->reached == key_added(step_);
-                      SYZYGY_TRY(ledger_.write_begun(context_.run, step_.step));
-                      SYZYGY_TRY(ledger_.write_begun_ended(id, kResumable));
-                      SYZYGY_TRY(ledger_.write_reached(context_.run, id, key_added(step_)));
-                      return submit(index, {resumes ? add_unless_there : key.add()}, waiter, waits);
-                    });
+  const auto add_with_mark = [&](LockWaiter& waiter, const db::RunOptions& waits) -> db::Sql<void> {
+    const StepId& id = step_.step.id;
+    const auto mark = SYZYGY_TRY(ledger_.begun(id));
+    const bool resumes = mark && mark->reached == key_added(step_);
+    SYZYGY_TRY(ledger_.write_begun(context_.run, step_.step));
+    SYZYGY_TRY(ledger_.write_begun_ended(id, kResumable));
+    SYZYGY_TRY(ledger_.write_reached(context_.run, id, key_added(step_)));
+    return submit(index, {resumes ? add_unless_there : key.add()}, waiter, waits);
+  };
+  EarlyResult ended = with_locks(index, {key.add()}, Leftover::kNothing, add_with_mark);
+  // A correction may have changed the key, or put a cleanup before it. The mark then no longer shows whose key it is.
+  if (auto* const failed = ended ? std::get_if<StepFailed>(&*ended) : nullptr; failed != nullptr && failed->exists) {
+    failed->message += "\nIf an interrupted run added that key before the migration was edited, remove it first:\n";
+    failed->message += key.drop() + ";";
+  }
+  return ended;
 }
 
 EarlyResult ConstraintValidator::drop(std::size_t index, const migration::Validation& validation) {
