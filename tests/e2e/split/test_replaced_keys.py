@@ -13,6 +13,10 @@ BY_SKU = "CREATE UNIQUE INDEX by_sku ON tags ((codes->>'sku'));\n"
 BY_EAN = BY_SKU.replace("sku", "ean")
 BY_LOWER = "CREATE UNIQUE INDEX one_tag ON tags (board, lower(label));\n"
 TRIM = "DROP INDEX one_tag;\nCREATE UNIQUE INDEX trimmed ON tags (board, lower(btrim(label)));\n"
+REBUILD = """-- syzygy:no-transaction
+DROP INDEX CONCURRENTLY IF EXISTS one_tag;
+CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS one_tag ON tags (md5(label));
+"""
 EARLY, LATE = ("migrate", "--local", "--pre-deploy"), ("migrate", "--local", "--post-deploy")
 
 
@@ -57,6 +61,8 @@ class ReplacedKeys(StepsTest):
         for base, change, old, new in (
             (BY_LOWER, "DROP INDEX one_tag;\n" + index.format("one_tag", "(md5(label))"), "(board, lower(label))", "(md5(label))"),
             (BY_LOWER, TRIM, "(board, lower(label))", "(board, lower(btrim(label)))"),
+            (BY_LOWER, REBUILD, "(board, lower(label))", "(md5(label))"),
+            (BY_LOWER, "DROP INDEX one_tag;\n" + add.format("UNIQUE (label)"), "(board, lower(label))", "(label)"),
             (add.format("UNIQUE (label)"), drop + add.format("UNIQUE (board)"), "(label)", "(board)"),
             (add.format("PRIMARY KEY (label)"), drop + add.format("PRIMARY KEY (board, label)"), "(label)", "(board, label)"),
         ):
@@ -78,3 +84,10 @@ class ReplacedKeys(StepsTest):
                 self.ends(0, project.run("check", "--strict"))
                 self.ends(0, project.run("split"))
                 self.assertEqual((project.root / STEPS).read_text(), (FIXTURES / fixture).read_text())
+
+    def test_an_equivalent_key_keeps_the_stage_that_0_7_0_gave_it(self):
+        project = self.started(base=TAGS + BY_LOWER)
+        (project.root / STEPS).write_text((FIXTURES / "late_equivalent_key.steps").read_text())
+        change = "CREATE UNIQUE INDEX again ON tags (lower(label), board);\nDROP INDEX one_tag;\n"
+        self.split(project, change, "--database", project.env["DATABASE_URL"])
+        self.assertIn("step 1 create-index post_deploy", (project.root / STEPS).read_text())

@@ -173,14 +173,26 @@ std::string swap_sql(const SplitDraft& draft, const Dependent& old, const Unique
                      aside.constraint);
 }
 
+bool has_answer(const SplitDraft& draft, const Restated& one, Stage stage) {
+  const auto answer = draft.options.answers.find(one.statement.place.line);
+  return answer != draft.options.answers.end() && answer->second.stage == stage;
+}
+
+// Whether the author wants both keys between the stages. As written, the new one would wait for the old one's name.
+bool keeps_both_keys(const SplitDraft& draft, const Restated& drop, const Restated& create) {
+  return draft.options.compares_keys && key_added_by(create.analysis.actions.front()) &&
+         has_answer(draft, drop, Stage::kPostDeploy) && has_answer(draft, create, Stage::kPreDeploy);
+}
+
 Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old, const Restated& drop,
                                   const Restated& create) {
   const auto was = key_dropped_by(drop.analysis.actions.front(), draft.schema);
   const auto is = key_added_by(create.analysis.actions.front());
-  if (!was || (is && reject_same_rows(*was, *is)) ||
-      draft.options.stage_for(drop.statement.place.line) == Stage::kPostDeploy)
-    return {};
   const std::size_t line = drop.statement.place.line;
+  // The author may have given the answer to late-unique-drop, which asks the same.
+  const bool keeps_old_key =
+      draft.options.stage_for(line) == Stage::kPostDeploy || has_answer(draft, drop, Stage::kPostDeploy);
+  if (!was || (is && reject_same_rows(*was, *is)) || keeps_old_key) return {};
   const std::size_t new_line = create.statement.place.line;
   Fix late = stage_fix("if new code works with the old key alone, replace the key once old code has stopped",
                        Stage::kPostDeploy);
@@ -253,6 +265,7 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
   const auto create =
       std::find_if(drop, statements.end(), [&](const Restated& one) { return takes_name_of(old, one); });
   if (create == statements.end()) return false;
+  if (!draft.was_refused && !keeps_both_keys(draft, *drop, *create)) return false;  // it is a last resort
   const auto decline = [&](std::string why) {
     report.decline(*drop, std::move(why));
     return false;
@@ -314,7 +327,6 @@ Result<bool> swap_recreated_indexes(const SplitDraft& draft, std::vector<Restate
 
 const Pattern kRenamedIndexes{
     .purpose = "keep the index of the renamed column", .apply = keep_renamed_indexes, .removes = true};
-const Pattern kRecreatedIndexes{
-    .purpose = "swap the new index in", .apply = swap_recreated_indexes, .removes = true, .is_last_resort = true};
+const Pattern kRecreatedIndexes{.purpose = "swap the new index in", .apply = swap_recreated_indexes, .removes = true};
 
 }  // namespace syzygy::migration

@@ -14,9 +14,8 @@ namespace syzygy::migration {
 // The arguments are the lines of the two statements.
 inline Fix keep_both_keys_fix(std::size_t drop, std::size_t addition) {
   const std::string words =
-      "if each release upserts on its own key, and writes only rows that both keys allow, keep both keys until old "
-      "code "
-      "has stopped";
+      "if each release upserts on its own key, and writes only rows that both keys allow, keep both keys until "
+      "old code has stopped";
   if (addition == drop)  // --stage has one answer for a line
     return edit_fix(words + ": drop and add the key in two statements on separate lines, and split again");
   return split_fix(
