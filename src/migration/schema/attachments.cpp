@@ -10,6 +10,7 @@
 #include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/text/keywords.h"
+#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 namespace {
@@ -57,6 +58,21 @@ bool attaches_nothing(const std::string& statement, const Action& first) {
 bool calls_nextval(const JsonValue& expression) {
   const JsonValue& name = postgres::list(postgres::child(expression, "FuncCall"), "funcname");
   return !name.empty() && postgres::view_of(name.back()) == "nextval";
+}
+
+// The sequence in nextval('s') or nextval('s'::regclass); it has no name if the expression is anything else.
+ObjectName sequence_in(const JsonValue& expression) {
+  using namespace postgres;
+  const JsonValue& arguments = list(child(expression, "FuncCall"), "args");
+  if (!calls_nextval(expression) || arguments.empty()) return {};
+  const JsonValue& cast = child(arguments.front(), "TypeCast");
+  const JsonValue& constant = child(cast.empty() ? arguments.front() : child(cast, "arg"), "A_Const");
+  const TokenList name(Dialect::kPostgres, view(child(constant, "sval"), "sval"));
+  std::size_t first = 0;
+  if (!name.is_name(first)) return {};
+  ObjectName sequence = name.qualified_name(first);
+  sequence.kind = ObjectKind::kSequence;
+  return sequence;
 }
 
 ColumnUser statistics_object(const JsonValue& node, const Analysis& analysis, const Schema& schema) {
@@ -218,7 +234,7 @@ void Attachments::read_columns(const JsonValue& node, const Analysis& analysis, 
 void Attachments::read_expression(const JsonValue& expression, UsedColumn column, const Analysis& analysis,
                                   const Schema& schema) {
   if (expression.empty()) return;
-  std::vector<ObjectName> needs;
+  std::vector<ObjectName> needs{resolved_in(analysis, sequence_in(expression))};
   expression.walk([&](std::string_view key, const JsonValue& found) {
     if (key == "FuncCall")
       needs.push_back(

@@ -87,6 +87,15 @@ class RemovalOrderTest(unittest.TestCase):
     def test_a_function_is_replaced_beside_the_removal_of_something_else(self):
         self.expect(Outcome.SHIPS, "ALTER TABLE crates DROP lane;\n" + REPLACE_GROSS)
 
+    def test_a_function_is_replaced_beside_the_removal_of_what_calls_its_overload(self):
+        overload = "CREATE FUNCTION gross(note text) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT length(note)';\n"
+        self.expect(Outcome.SHIPS, "DROP INDEX by_note;\n" + REPLACE_GROSS, overload + "CREATE INDEX by_note ON shelves (gross(note));\n")
+
+    def test_a_sequence_is_not_replaced_while_a_default_that_goes_later_uses_it(self):
+        base = "CREATE SEQUENCE numbers;\nCREATE TABLE tickets (number int DEFAULT nextval('public.numbers'::regclass));\n"
+        refusal = self.expect(Outcome.REFUSED, "DROP TABLE tickets;\nDROP SEQUENCE numbers;\nCREATE SEQUENCE numbers START 10;\n", base)
+        self.assertIn("drops sequence numbers while that is still in use", refusal)
+
     def test_a_type_that_returns_is_replaced_after_its_last_column_has_gone(self):
         change = "ALTER TABLE crates DROP mood;\nDROP TYPE mood;\nCREATE TYPE mood AS ENUM ('good', 'bad', 'odd');\n"
         self.expect(Outcome.SHIPS, "CREATE INDEX by_net ON crates (net);\n" + change, "ALTER TABLE crates ADD mood mood;\n")

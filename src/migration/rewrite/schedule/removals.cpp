@@ -213,6 +213,11 @@ bool is_created_again(const SplitDraft& draft, const Piece& drop, const ObjectNa
   });
 }
 
+// The name in a call does not show which overload an index or a view is bound to.
+bool may_need_other_overload(const SplitDraft& draft, const Tie& tie) {
+  return tie.object.kind == ObjectKind::kFunction && draft.schema.overloads_of(tie.object).size() > 1;
+}
+
 std::unexpected<Error> refuse_tie(const SplitDraft& draft, const Piece& earlier, const Piece& later, const Tie& tie) {
   const std::string object = tie.object.kind == ObjectKind::kNone ? tie.object.name : describe(tie.object);
   const std::string line = draft.line(later.statement);
@@ -292,7 +297,8 @@ Result<void> check_ties(const SplitDraft& draft) {
     if (earlier.stage != Stage::kPostDeploy) continue;
     for (const Piece& later : draft.pieces) {
       if (later.command < earlier.command || later.stage != Stage::kPreDeploy) continue;
-      if (const auto tie = tie_between(earlier, later)) return refuse_tie(draft, earlier, later, *tie);
+      const auto tie = tie_between(earlier, later);
+      if (tie && !may_need_other_overload(draft, *tie)) return refuse_tie(draft, earlier, later, *tie);
     }
   }
   return {};
