@@ -136,6 +136,12 @@ class PrintedCommands(StepsTest):
         refused = self.ends(65, project.run("split", SOURCE, "--stage", "both"), "cannot run in both stages")
         self.assertNotIn("is not used", project.shell(self.suggestion(refused, "split")).err)
 
+    def test_a_table_behind_a_view_with_a_join_is_not_said_to_lose_its_rows(self):
+        project = self.started(base="CREATE TABLE jobs (id int PRIMARY KEY, task int); CREATE TABLE tasks (task int, name text);\n")
+        view = "CREATE VIEW jobs AS SELECT * FROM all_jobs JOIN tasks USING (task);\n"
+        (project.root / SOURCE).write_text("-- syzygy:stage pre_deploy\nALTER TABLE jobs RENAME TO all_jobs;\n" + view)
+        self.ends(65, project.run("check"), "The table keeps its rows", "Does the view show every row")
+
     def test_a_warning_in_the_authors_file_does_not_call_that_generated(self):
         base = "CREATE TABLE log (id int) PARTITION BY RANGE (id); CREATE TABLE early PARTITION OF log FOR VALUES FROM (1) TO (9);\n"
         project = self.started(base=base + "CREATE TABLE users (id int);\n")

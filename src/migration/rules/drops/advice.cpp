@@ -182,6 +182,10 @@ class Wording {
                                 in_later_release());
   }
 
+  [[nodiscard]] bool is_behind_view(const Handover& handover) const {
+    return !handover.heir && !holder(drop_.holder).dropped && doubt_.copies.empty();
+  }
+
   [[nodiscard]] std::string left_behind(const Handover& handover) const {
     std::vector<std::string> left;
     const KnownTable* table = handover.heir ? schema_.table(holder(*handover.heir).name) : nullptr;
@@ -193,7 +197,9 @@ class Wording {
         left.push_back("column " + name);
     }
     left.insert(left.end(), handover.left.begin(), handover.left.end());
-    return left.empty() ? "" : ". These are lost too, unless the release recreates them: " + listed(std::move(left));
+    const char* fate = is_behind_view(handover) ? ". These stay with the table: "
+                                                : ". These are lost too, unless the release recreates them: ";
+    return left.empty() ? "" : fate + listed(std::move(left));
   }
 
   void write_handover(DropQuestion& question) const {
@@ -202,7 +208,10 @@ class Wording {
     const std::string heir = handover.heir ? "table" : "view";
     question.problem = (holder(drop_.holder).dropped ? "drops " : "renames ") + table + ", and gives its name to " +
                        (handover.heir ? "another table" : "a view");
-    if (doubt_.copies.empty()) {
+    if (is_behind_view(handover)) {  // a join can hide rows, and cannot be written without a trigger
+      question.problem += ". The table keeps its rows, but the old name reaches only those that the view shows";
+      question.question = "Does the view show every row that the code needs, and accept the code's writes?";
+    } else if (doubt_.copies.empty()) {
       question.problem += ". This release does not copy the rows, so they are lost to the application";
       question.question = "May the application lose every row that " + table + " has by then?";
     } else {
