@@ -1,6 +1,7 @@
 # GitHub Actions: check the migrations of a pull request. Copy this to .github/workflows/migrations.yml, and set your image and the paths
 # of your migrations. It does not run if no migration changed, so do not make it a required check.
 # A private image needs the secrets REGISTRY_USER and REGISTRY_PASSWORD, of an account that can only pull.
+# The image is passed to the second job as an artifact, which everyone who can read the repository can download for a day.
 # The job `replay` runs the branch's SQL, so give it no secret. Its PostgreSQL image needs production's major version and extensions.
 name: migrations
 
