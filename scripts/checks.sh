@@ -352,7 +352,8 @@ check_django() {
     conda_install "$PWD/build/python" python=3.12
     python=$PWD/build/python/bin/python3
   fi
-  SYZYGY_RELEASES=${SYZYGY_RELEASES:-$(size 1000 25)} "$python" -B -m tests.e2e.django.versions build/django ${sample:+test_releases test_stages}
+  SYZYGY_RELEASES=${SYZYGY_RELEASES:-$(size 1000 25)} SYZYGY_PAIRS=${SYZYGY_PAIRS:-200} \
+    "$python" -B -m tests.e2e.django.versions build/django ${sample:+test_releases test_stages}
 }
 
 check_django_apps() {

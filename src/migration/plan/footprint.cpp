@@ -4,6 +4,7 @@
 #include <string_view>
 #include <unordered_set>
 
+#include "base/text.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/column_guard_text.h"
 #include "migration/sql/generated/split_output.h"
@@ -29,10 +30,12 @@ enum Aspect : char {
   kReaders = 'v',  // no view depends on it any more
   kOther = 'o',    // a type or routine
   // Only file_footprint_of() uses the following. There, kKeys without a detail and kRows mean "any of them".
-  kSomeKey = 'K',     // a key is added; changes commute
-  kValues = 'V',      // what an UPDATE stores in one column
-  kSomeValues = 'W',  // ... in some column; changes commute
-  kNullable = 'N',    // a NOT NULL is removed
+  kSomeKey = 'K',       // a key is added; changes commute
+  kValues = 'V',        // what an UPDATE stores in one column
+  kSomeValues = 'W',    // ... in some column; changes commute
+  kNullable = 'N',      // one column's NOT NULL is removed
+  kSomeNullable = 'O',  // ... some column's; changes commute
+  kPartOfShape = 'S',   // one column is added, dropped, renamed or given another type
 };
 constexpr std::string_view kPrimaryKey = "\nprimary";  // the detail of kKeys for REFERENCES without columns
 constexpr std::string_view kAnyIndex = "x";            // a DROP does not name the dependent indexes and views
@@ -47,7 +50,7 @@ bool is_routine_or_type(ObjectKind kind) {
 
 bool commutes(const Footprint::Mark& change) {
   const char aspect = change.what.front();
-  return aspect == kShape || aspect == kSomeKey || aspect == kSomeValues || aspect == kNullable ||
+  return aspect == kShape || aspect == kSomeKey || aspect == kSomeValues || aspect == kSomeNullable ||
          change.what == kFreeNames;
 }
 
@@ -93,9 +96,9 @@ bool is_on_split_helper(const Action& action) {
 
 class Tracks {
  public:
-  // `exact` tells keys and updated columns apart, and uses what the schema knows of a key's index. Released plan hashes
-  // did neither.
-  explicit Tracks(const Schema& before, bool exact = false) : before_(before), exact_(exact) {}
+  // `detail` is nullopt for footprint_of(), which released plan hashes depend on.
+  explicit Tracks(const Schema& before, std::optional<FootprintDetail> detail = std::nullopt)
+      : before_(before), detail_(detail), exact_(detail > FootprintDetail::kTables) {}
 
   Footprint footprint;
 
@@ -104,9 +107,10 @@ class Tracks {
     // A query, or code: every relation that it names.
     const bool reads = !std::ranges::all_of(analysis.actions, is_structural);
     named_.reset();
+    is_of_split_ = false;
     if (reads && !text.empty() && !analysis.actions.front().is<op::Insert>()) named_ = columns_named_by(text);
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
-    reads_only_named_ = exact_ && named_ && hides_no_reads(analysis);
+    reads_only_named_ = exact_ && named_ && hides_no_columns(analysis);
     for (const Action& action : analysis.actions) follow(action);
     for (const Action& action : analysis.actions) {
       if (action.is<op::ReadInBody>()) need_rows(action.object);  // now, not when a routine is called
@@ -122,7 +126,8 @@ class Tracks {
 
   // A statement that split wrote. `block` is its text if it is a DO block, and otherwise empty.
   void follow_split(const Analysis& analysis, std::string_view block) {
-    named_ = columns_in_block(block);
+    is_of_split_ = true;
+    named_ = exact_ ? columns_in_block(block) : std::nullopt;
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
     reads_only_named_ = named_.has_value();
     for (const Action& action : analysis.actions) follow_split(action);
@@ -150,7 +155,7 @@ class Tracks {
 
   void need_all(const ObjectName& name) {
     for (const Aspect aspect : {kItself, kTriggers, kLaxer}) need(aspect, name);
-    if (exact_) need(kNullable, name);
+    need_read(kNullable, kSomeNullable, name);
     need_rows(name);
     need_named(name);
   }
@@ -202,8 +207,15 @@ class Tracks {
     return table->row_security || std::ranges::any_of(table->columns, is_generated) ? nullptr : table;
   }
 
-  // A view or a routine may read columns that the statement does not name.
-  [[nodiscard]] bool hides_no_reads(const Analysis& analysis) const {
+  // A view, a routine or a trigger may use columns that the statement does not name. `t.f` may call the function f.
+  [[nodiscard]] bool hides_no_columns(const Analysis& analysis) const {
+    const auto is_own = [](const KnownTrigger* trigger) { return is_split_helper(trigger->name); };
+    const auto fires_code = [&](const Action& action) {
+      return action.is<op::Write>() && !(detail_ == FootprintDetail::kColumns &&
+                                         std::ranges::all_of(before_.triggers().of(action.object), is_own));
+    };
+    const auto is_function = [&](const std::string& word) { return before_.exists({ObjectKind::kFunction, "", word}); };
+    if (std::ranges::any_of(analysis.actions, fires_code) || std::ranges::any_of(*named_, is_function)) return false;
     return std::ranges::all_of(analysis.names, [&](const ObjectName& name) {
       if (name.kind == ObjectKind::kFunction) return volatility_of(name.name).has_value() && !before_.exists(name);
       return is_routine_or_type(name.kind) || is_of_catalogue(name) || plain_table(name) != nullptr;
@@ -213,18 +225,20 @@ class Tracks {
   // Which rows exist, and the values that the current statement reads.
   void need_rows(const ObjectName& table) {
     need(kRows, table);
+    need_read(kValues, kSomeValues, table);
+  }
+
+  // An aspect of each column that the current statement uses, or `of_some` if those are not known.
+  void need_read(Aspect of_one, Aspect of_some, const ObjectName& table) {
     if (!exact_) return;
-    if (!reads_only_named_) return need(kSomeValues, table);
-    for (const std::string& column : *named_) need(kValues, table, column);
+    if (!reads_only_named_) return need(of_some, table);
+    for (const std::string& column : *named_) need(of_one, table, column);
   }
 
   // Whether no trigger, constraint or foreign key ties the updated columns to others.
   [[nodiscard]] bool changes_only_assigned(const ObjectName& table, const op::Update& update) const {
     const auto is_constrained = [&](const std::string& column) { return before_.is_constrained(table, column); };
-    const auto is_own = [](const KnownTrigger* trigger) { return is_split_helper(trigger->name); };
-    return reads_only_named_ && plain_table(table) != nullptr &&
-           std::ranges::none_of(update.assigned, is_constrained) &&
-           std::ranges::all_of(before_.triggers().of(table), is_own);
+    return reads_only_named_ && plain_table(table) != nullptr && std::ranges::none_of(update.assigned, is_constrained);
   }
 
   void write_rows(const Action& action) {
@@ -263,7 +277,13 @@ class Tracks {
   // The columns that the current statement reads.
   void need_named(const ObjectName& table) {
     if (!named_) return need(kShape, table);
-    for (const std::string& column : *named_) need_values(table, column);
+    for (const std::string& column : *named_) {
+      if (is_of_split_) {
+        need(kPartOfShape, table, column);
+      } else {
+        need_values(table, column);
+      }
+    }
   }
 
   // New rows depend on the table's types and keys, and on the rows that they reference.
@@ -318,9 +338,9 @@ class Tracks {
     need(kItself, table);
     need(kKeys, table);
     if (!exact_) return;
-    const auto* const key = foreign_key.as<op::AddConstraint>();
-    if (key == nullptr) return need(kSomeKey, table);
-    need(kKeys, table, key->referenced.empty() ? std::string(kPrimaryKey) : key_detail(key->referenced));
+    if (const auto* const key = foreign_key.as<op::AddConstraint>())
+      need(kKeys, table, key->referenced.empty() ? std::string(kPrimaryKey) : key_detail(key->referenced));
+    for (const Action& part : parts_of(foreign_key)) refer(part);
   }
 
   // `columns` is empty if they are not known. A key that replaces another affects the foreign keys of that one too.
@@ -395,7 +415,6 @@ class Tracks {
           change_column(object, action.part);
           need(kStrict, object, action.part);
           need(kLaxer, object);
-          if (exact_) need(kNullable, object);
           need(kReaders, object);
           mark_any(footprint.needs, kAnyView);
         },
@@ -458,8 +477,10 @@ class Tracks {
     if (action.is<op::SetDefault>()) need_values(action.object, action.part);
     change(kStrict, action.object, action.part);
     if (!action.is<op::DropNotNull>()) return;
-    if (exact_) need(kLaxer, action.object);  // a primary key must be dropped first
-    change(exact_ ? kNullable : kLaxer, action.object);
+    if (!exact_) return change(kLaxer, action.object);
+    need(kLaxer, action.object);  // a primary key must be dropped first
+    change(kNullable, action.object, action.part);
+    change(kSomeNullable, action.object);
   }
 
   void add_constraint(const Action& action, const op::AddConstraint& added) {
@@ -477,12 +498,7 @@ class Tracks {
 
   // Of a new column or constraint.
   void note_keys(const Action& action) {
-    const auto is_foreign_key = [](const Action& part) { return !part.other.name.empty(); };
-    if (exact_ && std::ranges::any_of(parts_of(action), is_foreign_key)) {
-      for (const Action& part : parts_of(action)) refer(part);
-    } else {
-      refer(action);
-    }
+    refer(action);
     const ConstraintKind kind = constraint_kind(action);
     if (kind != ConstraintKind::kUnique && kind != ConstraintKind::kPrimaryKey) return;
     const auto* const key = action.as<op::AddConstraint>();
@@ -494,6 +510,7 @@ class Tracks {
     change(kColumn, table, column);
     change(kStrict, table, column);
     change(kShape, table);
+    if (exact_) change(kPartOfShape, table, column);
   }
 
   void free_constraints(const ObjectName& table, const std::string& column) {
@@ -573,18 +590,21 @@ class Tracks {
 
   // Empty if they are not known, which stands for all columns.
   [[nodiscard]] std::vector<std::string> columns_of_key_index(const Action& key) const {
-    if (!exact_) return {};
-    if (const auto* const columns = look_up(built_, key.get<op::AddConstraint>().using_index)) return *columns;
+    if (!detail_) return {};
+    const auto* const built = look_up(built_, key.get<op::AddConstraint>().using_index);
+    if (exact_ && built != nullptr) return *built;
     const KnownIndex* index = before_.index_taken_by(key);
     return index != nullptr ? index->columns : std::vector<std::string>{};
   }
 
   const Schema& before_;
-  bool exact_;
+  std::optional<FootprintDetail> detail_;
+  bool exact_;  // it tells keys and columns apart
   std::unordered_set<std::string> seen_;
   std::unordered_set<std::string> lost_key_;       // the tables that may have lost a key so far, by key_of()
   std::optional<std::vector<std::string>> named_;  // columns_named_by() the current statement
   bool reads_only_named_ = false;
+  bool is_of_split_ = false;                                            // the current statement
   std::map<std::string, std::vector<std::string>, std::less<>> built_;  // the columns of each new index, by its name
 };
 
@@ -620,9 +640,9 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
 }
 
 Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
-                            const std::vector<Analysis>& analyses, const Schema& before) {
+                            const std::vector<Analysis>& analyses, const Schema& before, FootprintDetail detail) {
   if (dialect != Dialect::kPostgres) return footprint_of(dialect, statements, analyses, before);
-  Tracks tracks(before, true);
+  Tracks tracks(before, detail);
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     const std::string& text = statements[i].text;
     if (is_split_block(text)) {
@@ -634,6 +654,20 @@ Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& state
     }
   }
   return std::move(tracks.footprint);
+}
+
+bool hides_triggers(const std::vector<Statement>& statements, const std::vector<Analysis>& analyses) {
+  for (std::size_t i = 0; i < std::min(statements.size(), analyses.size()); ++i) {
+    const auto is_rule = [](const Action& action) { return action.is<op::CreateRule>(); };
+    const auto has_code = [](const Action& action) { return action.is<op::HiddenCode, op::CreateRoutine>(); };
+    if (std::ranges::any_of(analyses[i].actions, is_rule)) return true;
+    if (std::ranges::none_of(analyses[i].actions, has_code) || is_split_block(statements[i].text)) continue;
+    const std::string text = to_lower(statements[i].text);
+    for (const char* words : {"create trigger", "replace trigger", "constraint trigger"}) {
+      if (text.contains(words)) return true;
+    }
+  }
+  return false;
 }
 
 Footprint renames_in(const std::vector<Analysis>& analyses) {
@@ -694,8 +728,7 @@ std::optional<Footprints::Tie> Footprints::find(const Footprint& footprint) cons
   };
   for (const auto& mark : footprint.needs) consider(changes_, mark);
   for (const auto& mark : footprint.changes) {
-    // A statement that works beside a NOT NULL also works without it.
-    if (mark.what.front() != kNullable) consider(needs_, mark);
+    consider(needs_, mark);
     if (!commutes(mark)) consider(changes_, mark);
   }
   if (opaque_ && (!best || opaque_->first.order < best->order)) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -36,12 +37,22 @@ struct Footprint {
 Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before);
 
+// What file_footprint_of() tells apart. Each finds fewer conflicts than the one before, and none that is new.
+enum class FootprintDetail : std::uint8_t {
+  kTables,   // as in 0.7.0; does not mix with the others
+  kKeys,     // a table's keys, and the columns that queries read
+  kColumns,  // also the columns that an UPDATE sets. REQUIRES: no migration so far hides_triggers().
+};
+
 // Like footprint_of(), but what split wrote touches only its table and the columns that it names: its guards only read
 // the catalog, its dynamic SQL copies a column's attributes, and its triggers keep a copy current whatever else runs.
-// That holds between migrations, but not between the parts of one split. It also tells a table's keys apart, and the
-// columns that its UPDATEs set.
+// That holds between migrations, but not between the parts of one split.
 Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
-                            const std::vector<Analysis>& analyses, const Schema& before);
+                            const std::vector<Analysis>& analyses, const Schema& before,
+                            FootprintDetail detail = FootprintDetail::kColumns);
+
+// Whether they may give a table a rule, or a trigger that a Schema does not record because code creates it.
+bool hides_triggers(const std::vector<Statement>& statements, const std::vector<Analysis>& analyses);
 
 // Only the names that these statements take from an object or give to one.
 Footprint renames_in(const std::vector<Analysis>& analyses);

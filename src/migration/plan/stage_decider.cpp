@@ -31,7 +31,8 @@ StageDecision StageDecider::decide(const Migration& migration, Read& read) {
   if (request_.quit.stop_requested()) return {};  // make_plan() reports it
   qualify(request_.dialect, read.analyses, schema_);
   if (needs_footprints_) {
-    read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_);
+    if (hides_triggers(read.statements, named)) knows_triggers_ = false;
+    read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_, footprint_detail());
     read.wide_footprint = footprint_of(request_.dialect, read.statements, named, schema_);
   }
   // A replaced baseline needs no stage.
@@ -42,6 +43,12 @@ StageDecision StageDecider::decide(const Migration& migration, Read& read) {
   return decide_stage(migration, migration.up, read.statements, analyses, said, request_.stages, read.times);
 }
 
+FootprintDetail StageDecider::footprint_detail() const {
+  // A first deployment applies both stages if the plan that defers is refused, so there a refusal decides the hash.
+  if (request_.first_deployment && request_.first_deployment->lacked_from) return FootprintDetail::kTables;
+  return knows_triggers_ ? FootprintDetail::kColumns : FootprintDetail::kKeys;
+}
+
 // Applies an earlier migration to the schema. An unreadable one may have done anything.
 void StageDecider::replay(const Migration& earlier) {
   auto statements = statements_of(request_.dialect, earlier.up);
@@ -49,6 +56,7 @@ void StageDecider::replay(const Migration& earlier) {
   ReadStatements read =
       read_statements(request_.dialect, std::move(*statements), [this] { return request_.quit.stop_requested(); });
   qualify(request_.dialect, read.analyses, schema_, earlier.schema);
+  if (needs_footprints_ && hides_triggers(read.statements, read.analyses)) knows_triggers_ = false;
   for (const Analysis& analysis : read.analyses) schema_.apply(analysis);
 }
 

@@ -37,6 +37,7 @@ class StageDecider {
 
  private:
   void replay(const Migration& earlier);
+  [[nodiscard]] FootprintDetail footprint_detail() const;
   [[nodiscard]] const std::vector<Analysis>& classified(const Migration& migration, const Read& read);
 
   const std::vector<Migration>& migrations_;
@@ -46,6 +47,7 @@ class StageDecider {
   SqliteReplay replay_;
   std::vector<std::vector<Analysis>> effects_;  // of SQLite, by migration
   Schema schema_;                               // after the first `decided_` migrations
+  bool knows_triggers_ = true;                  // `schema_` has all that those create
   std::size_t decided_ = 0;
   std::vector<StageDecision> decisions_;
 };

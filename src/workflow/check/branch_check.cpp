@@ -227,7 +227,7 @@ std::string amendment_note(const migration::Script& up) {
 
 // False if a plan cannot be made.
 bool make_plans(const Config& config, const std::vector<migration::Migration>& migrations, const BranchFiles& files,
-                CheckReport& verdict) {
+                const migration::VerdictOptions& judged, CheckReport& verdict) {
   migration::PlanRequest request = plan_request(config);
   request.stage = PlanStage::kPreDeploy;
   request.for_author = true;
@@ -262,7 +262,7 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
     }
   };
   check_tool_steps(*before);
-  if (auto wait = wait_during_hold(migrations, pending_of(config, migrations, files), request)) {
+  if (auto wait = wait_during_hold(migrations, pending_of(config, migrations, files), request, judged)) {
     verdict.wait_during_hold = *std::move(wait);
   } else {
     verdict.problems.push_back(problem_of_plan(config, migrations, wait.error()));
@@ -366,7 +366,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
     if (!conflicts.empty()) return report;  // their fixes change the stages
   }
   const migration::VerdictOptions judged = options_for_branch(config, *migrations, args, options.repeatables);
-  if (make_plans(config, *migrations, files, report)) {
+  if (make_plans(config, *migrations, files, judged, report)) {
     judge_branch(config, *migrations, pending, judged, format ? std::string((*format)->name) : "", options, report);
   } else if (report.problems.back().reason == "STAGE_AMBIGUOUS") {
     put_verdict_first(project_verdict(*migrations, pending, judged), *migrations, report);

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <set>
 
 #include "base/step_order.h"
 #include "migration/source/steps.h"
+#include "workflow/pending/steps_checks.h"
 
 namespace syzygy::workflow {
 namespace {
@@ -16,8 +18,8 @@ using Positions = std::set<std::size_t>;  // in the directory
 class HoldCheck {
  public:
   HoldCheck(const std::vector<Migration>& migrations, const std::vector<bool>& on_branch,
-            migration::PlanRequest request)
-      : migrations_(migrations), on_branch_(on_branch), request_(std::move(request)) {
+            migration::PlanRequest request, const migration::VerdictOptions& options)
+      : migrations_(migrations), on_branch_(on_branch), request_(std::move(request)), options_(options) {
     request_.allow_out_of_order = true;
   }
 
@@ -25,9 +27,9 @@ class HoldCheck {
     Positions held = recent();
     while (!held.empty()) {
       const auto plan = migration::make_plan(migrations_, applied_except(held), request_);
-      if (plan) break;
-      const auto refused = position_of(plan.error(), "id");
-      const auto awaited = position_of(plan.error(), "depends_on");
+      if (plan) return note_about_verdict(*plan);
+      const auto refused = position_of(StepId{metadata_of(plan.error(), "id")});
+      const auto awaited = position_of(StepId{metadata_of(plan.error(), "depends_on")});
       if (!refused) break;
       if (on_branch_[*refused]) return note_about(plan.error(), *refused, awaited);
       // A step that protects what the branch opens is refused in the branch's place.
@@ -65,8 +67,8 @@ class HoldCheck {
     return applied;
   }
 
-  [[nodiscard]] std::optional<std::size_t> position_of(const Error& refusal, const char* key) const {
-    const Migration* found = migration::find_migration(migrations_, StepId{metadata_of(refusal, key)});
+  [[nodiscard]] std::optional<std::size_t> position_of(const StepId& id) const {
+    const Migration* found = migration::find_migration(migrations_, id);
     if (found == nullptr) return std::nullopt;
     return static_cast<std::size_t>(found - migrations_.data());
   }
@@ -75,10 +77,29 @@ class HoldCheck {
                                                std::optional<std::size_t> merged) const {
     if (refusal.reason == "RENAME_OVERTAKES") return std::unexpected(refusal);
     if (!merged) return "";
-    const std::string why = metadata_of(refusal, "why");
-    return file_name(own) + " must wait for the post-deploy stage of " + file_name(*merged) +
+    return must_wait(own, file_name(*merged), metadata_of(refusal, "why"));
+  }
+
+  // `migrate` judges all pending migrations as one release, in which a drop may come too soon after a merged copy.
+  [[nodiscard]] std::string note_about_verdict(const migration::MigrationPlan& plan) const {
+    std::vector<bool> pending = on_branch_;
+    for (const migration::HeldBack& deferred : plan.held_back) {
+      if (const auto position = position_of(deferred.id)) pending[*position] = true;
+    }
+    if (pending == on_branch_) return "";
+    const migration::ReleaseVerdict verdict = project_verdict(migrations_, pending, options_);
+    for (const migration::Objection& objection : verdict.objections) {
+      const auto own = position_of(objection.id);
+      const bool is_refused = objection.stops_migrate && objection.consequence != migration::Consequence::kBlocksTable;
+      if (is_refused && own && on_branch_[*own]) return must_wait(*own, "the previous release", objection.problem);
+    }
+    return "";
+  }
+
+  [[nodiscard]] std::string must_wait(std::size_t own, const std::string& awaited, const std::string& why) const {
+    return file_name(own) + " must wait for the post-deploy stage of " + awaited +
            (why.empty() ? "" : " (" + why + ")") +
-           ". If that is still pending, as during its hold, migrate --pre-deploy refuses this release";
+           ". If that stage is still pending, as during its hold, migrate --pre-deploy refuses this release";
   }
 
   [[nodiscard]] std::string file_name(std::size_t position) const {
@@ -88,14 +109,15 @@ class HoldCheck {
   const std::vector<Migration>& migrations_;
   const std::vector<bool>& on_branch_;
   migration::PlanRequest request_;
+  const migration::VerdictOptions& options_;
 };
 
 }  // namespace
 
 Result<std::string> wait_during_hold(const std::vector<Migration>& migrations, const std::vector<bool>& on_branch,
-                                     migration::PlanRequest request) {
+                                     migration::PlanRequest request, const migration::VerdictOptions& options) {
   if (std::ranges::count(on_branch, true) == 0) return "";
-  return HoldCheck(migrations, on_branch, std::move(request)).note();
+  return HoldCheck(migrations, on_branch, std::move(request), options).note();
 }
 
 }  // namespace syzygy::workflow

@@ -4,12 +4,12 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "migration/plan/plan.h"
+#include "migration/rules/verdict/verdict.h"
 
 namespace syzygy::workflow {
 
@@ -20,6 +20,7 @@ inline constexpr std::size_t kRecentMigrationsMax = 20;
 // migration. Errors: RENAME_OVERTAKES, if only a wrong -- syzygy:depends keeps it from waiting.
 // REQUIRES: `request` is for an author's pre-deploy plan, and succeeds if all merged migrations are applied.
 Result<std::string> wait_during_hold(const std::vector<migration::Migration>& migrations,
-                                     const std::vector<bool>& on_branch, migration::PlanRequest request);
+                                     const std::vector<bool>& on_branch, migration::PlanRequest request,
+                                     const migration::VerdictOptions& options);
 
 }  // namespace syzygy::workflow

@@ -82,7 +82,7 @@ INDEPENDENT = [
     ("Unique name", "New table"),
     ("Unique name", "Unique fax"),
 ]
-DEPENDENT = [("Drop a column", "Rename a table"), ("Backfill users", "Change a type")]
+DEPENDENT = [("Drop a column", "Rename a table"), ("Backfill users", "Change a type"), ("Backfill rows", "Change what the values mean")]
 
 
 class ReleasePairs(ProjectTest):
@@ -157,6 +157,27 @@ class ReleasePairs(ProjectTest):
         for pair in DEPENDENT:
             with self.subTest(pair):
                 self.assertEqual(self.ship(*pair), "waits, as announced")
+
+    def test_a_statement_waits_if_it_can_meet_the_pending_one_unseen(self):
+        function = "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN {}; RETURN NEW; END $$;"
+        in_a_block = "DO $$ BEGIN EXECUTE format('CREATE TRIGGER f BEFORE UPDATE ON %I FOR EACH ROW EXECUTE FUNCTION f()', 't'); END $$;"
+        on_other = "CREATE TRIGGER f BEFORE UPDATE ON o FOR EACH ROW EXECUTE FUNCTION f();"
+        for earlier, later, code in [
+            ("", "UPDATE t SET c = b", 0),
+            ("", "ALTER TABLE t ALTER b DROP NOT NULL", 0),
+            ("", "ALTER TABLE t ALTER id DROP NOT NULL", 65),
+            (function.format("NEW.b := NEW.a") + in_a_block, "UPDATE t SET c = b", 65),
+            (function.format("UPDATE t SET c = a") + on_other, "UPDATE o SET n = (SELECT max(b) FROM t)", 65),
+            ("CREATE RULE r AS ON UPDATE TO t DO ALSO UPDATE o SET n = NEW.a;", "UPDATE t SET c = b", 65),
+            ("CREATE FUNCTION total(t) RETURNS int LANGUAGE sql AS 'SELECT $1.a';", "UPDATE t SET c = t.total", 65),
+        ]:
+            with self.subTest(earlier=earlier, later=later):
+                tables = "CREATE TABLE t (id int NOT NULL, a int NOT NULL, b int NOT NULL, c int); CREATE TABLE o (n int);"
+                project = self.project(True, m0001_tables=f"-- syzygy:stage pre_deploy\n{tables}{earlier}")
+                self.ends(0, project.run("migrate", "--local"))
+                (project.dir / "0002_pending.sql").write_text("-- syzygy:stage post_deploy\nUPDATE t SET a = id;")
+                (project.dir / "0003_later.sql").write_text(f"-- syzygy:stage pre_deploy\n{later};")
+                self.ends(code, project.run("migrate", "--local", "--pre-deploy"), "depends on" if code else "0003")
 
     def test_a_rename_is_not_declared_independent_of_a_pending_step(self):
         project = self.during_hold_of("Add a required column")
