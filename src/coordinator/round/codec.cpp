@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::uint64_t kEventVersion = 3;  // 2: of resynchronisation; 3: of votes and the release gate
 // 2: memories; 3: who began a step; 4: excuses of known names; 5: votes; 6: the applier's activity;
-// 7: release sets; 8: the gate before each step; 9: the terms of a vote
+// 7: release sets; 8: the gate before each step; 9: the terms of a vote; 10: a step of only indexes
 constexpr std::uint64_t kCommandVersion = 10;
 
 std::unexpected<Error> corrupt(std::string_view what) {

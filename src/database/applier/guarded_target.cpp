@@ -193,7 +193,7 @@ class GuardedTarget final : public Target {
   }
 
   bool changes_only_plain_indexes(const migration::PlannedStep& step) override {
-    return applier::changes_only_plain_indexes(session_.db(), step);
+    return applier::changes_only_plain_indexes(session_, step);
   }
 
   Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) override {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "db/quote.h"
+#include "db/split_support.h"
 #include "history/index_record.h"
 
 namespace syzygy::applier {
@@ -14,15 +14,14 @@ namespace {
 
 namespace op = migration::op;
 
-// The index of a constraint is unique, or that of an exclusion constraint. No row: there is no such relation.
-constexpr const char* kIsPlainIndex =
-    "select coalesce((select not (indisunique or indisexclusion) from pg_catalog.pg_index where indexrelid = id), "
-    "false) "
-    "from pg_catalog.to_regclass($1) id where id is not null";
+struct TakenIndex {
+  migration::ObjectName name;
+  bool may_be_missing = false;  // an earlier statement of the step creates it
+};
 
 struct TouchedIndexes {
-  std::vector<migration::ObjectName> existing;  // that the step drops or renames
-  std::set<std::string> created;                // the names that it gives to indexes
+  std::vector<TakenIndex> taken;  // that the step drops or renames
+  std::set<std::string> created;  // the names that it gives to indexes
 };
 
 // Nullopt if the step does anything else.
@@ -37,36 +36,41 @@ std::optional<TouchedIndexes> indexes_of(const migration::PlannedStep& step) {
         if (index->kind != migration::ConstraintKind::kNone) return std::nullopt;
         touched.created.insert(action.object.name);
       } else if (action.is<op::Drop, op::RenameObject>()) {
-        touched.existing.push_back(action.object);
+        touched.taken.push_back({action.object, touched.created.contains(action.object.name)});
         if (action.is<op::RenameObject>()) touched.created.insert(new_name_of(action));
       } else {
         return std::nullopt;
       }
     }
   }
-  if (touched.existing.empty() && touched.created.empty()) return std::nullopt;
+  if (touched.taken.empty() && touched.created.empty()) return std::nullopt;
   return touched;
 }
 
-db::Sql<bool> are_plain(db::Driver& db, const TouchedIndexes& touched) {
-  for (const migration::ObjectName& index : touched.existing) {
-    const std::string schema = index.schema.empty() ? "" : db::quoted_identifier(index.schema) + ".";
-    const db::Rows found = SYZYGY_TRY(db.query(kIsPlainIndex, {schema + db::quoted_identifier(index.name)}));
-    // An interrupted attempt may have dropped an index that is missing now.
-    if (found.empty() ? !touched.created.contains(index.name) : found.front().front() != "t") return false;
+// An earlier attempt may have dropped a unique index, and even built another under its name.
+db::Sql<bool> are_plain(TargetSession& session, const StepId& step, const TouchedIndexes& touched) {
+  for (const auto& [index, may_be_missing] : touched.taken) {
+    const bool is_replaced = touched.created.contains(index.name) && !may_be_missing;
+    if (is_replaced) {
+      const auto earlier_attempt = SYZYGY_TRY(session.ledger().begun(step));
+      if (earlier_attempt) return false;
+    }
+    const auto state = SYZYGY_TRY(session.db().split_support()->index_state(index));
+    if (state ? !state->is_plain || (is_replaced && !state->is_valid) : !may_be_missing) return false;
   }
   return true;
 }
 
 }  // namespace
 
-bool changes_only_plain_indexes(db::Driver& db, const migration::PlannedStep& step) {
+bool changes_only_plain_indexes(TargetSession& session, const migration::PlannedStep& step) {
+  db::Driver& db = session.db();
   const bool is_gated = step.step.stage != Stage::kPreDeploy && step.step.direction == Direction::kUp;
   if (!is_gated || !step.tool_id.empty() || db.split_support() == nullptr || !db.connected()) return false;
   const auto touched = indexes_of(step);
   if (!touched) return false;
   // Behind a pooler, the address's search_path applies only inside a transaction.
-  const bool is_plain = db.begin_read() && are_plain(db, *touched).value_or(false);
+  const bool is_plain = db.begin_read() && are_plain(session, step.step.id, *touched).value_or(false);
   db.rollback();
   return is_plain;
 }

@@ -12,7 +12,7 @@
 namespace syzygy::applier {
 
 // Neither of these reconnects, because a break-glass run would lose its lock. PostgreSQL only.
-bool changes_only_plain_indexes(db::Driver& db, const migration::PlannedStep& step);
+bool changes_only_plain_indexes(TargetSession& session, const migration::PlannedStep& step);
 void mark_index_step(TargetSession& session, const history::RunInfo& run, const Step& step);
 
 }  // namespace syzygy::applier

@@ -144,7 +144,10 @@ db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
   if (prepared) return prepared;
   if (prepared.error().kind == db::SqlError::Kind::kLockTimeout) return false;
   // A daemon whose store is this database creates the same schema at its first start, without taking our lock.
-  if (version == 0 && (prepared.error().state == "42P06" || prepared.error().state == "23505")) return false;
+  // If it has not committed yet, ours violates a unique key of the catalog.
+  const db::ErrorClass error_class = db_.classify(prepared.error().state);
+  if (version == 0 && (error_class == db::ErrorClass::kDuplicateObject || error_class == db::ErrorClass::kInvalidData))
+    return false;
   // A read-only role can still vote. Its snapshots treat the database as a copy.
   if (copied && (prepared.error().kind == db::SqlError::Kind::kPermissionDenied ||
                  prepared.error().kind == db::SqlError::Kind::kReadOnly)) {

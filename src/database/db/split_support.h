@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,13 @@ class SplitSupport {
   // The check that proves a copied column equal to its original, derived from the live catalog. `index` is that of the
   // swap's statement, and makes the constraint's name unique.
   virtual Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) = 0;
+
+  struct IndexState {
+    bool is_plain = false;  // an index that is not unique, and backs no constraint
+    bool is_valid = false;
+  };
+  // Nullopt if no relation has that name.
+  virtual Sql<std::optional<IndexState>> index_state(const migration::ObjectName& index) = 0;
 
   // For each partition with rows that this CREATE INDEX would read. Empty if its table is not partitioned, or its name
   // is taken. REQUIRES: no transaction.

@@ -16,6 +16,7 @@ struct InOrder {
   bool operator()(const std::string& a, const std::string& b) const { return compare_ids(a, b) < 0; }
 };
 
+// The ID of one text of a repeatable migration, such as R__views@5d41402a, which has no place in the order.
 bool has_no_number(const std::string& id) { return id.starts_with("R__") && id.find('@') != std::string::npos; }
 
 class AwaitedDirectory final : public Awaited {
@@ -26,8 +27,11 @@ class AwaitedDirectory final : public Awaited {
   }
 
   Result<Outstanding> outstanding(const v1::Target& target) override {
+    // Target.standing has the IDs of the newest applied migrations, and standing_all says that there are no others. So
+    // an empty list means either an empty database, or that no `migrate` has reported yet.
     const std::vector<std::string> standing(target.standing().begin(), target.standing().end());
-    if (standing.empty() && !target.standing_all()) return Outstanding{{}, {}, true};
+    if (standing.empty() && !target.standing_all()) return Outstanding{.steps = {}, .newer = {}, .unknown = true};
+    // Most changes of a target apply nothing, and planning is costly.
     if (known_ && standing == standing_ && target.standing_all() == all_) return *known_;
     const std::set<std::string, InOrder> ids(standing.begin(), standing.end());
     std::vector<migration::AppliedStep> applied;

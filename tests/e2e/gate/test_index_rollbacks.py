@@ -63,6 +63,19 @@ class IndexRollbacks(ShopTest):
         self.ship(POST_DEPLOY + "DROP INDEX parcels_fax; CREATE UNIQUE INDEX parcels_fax ON parcels (fax);")
         self.rollback_ends(65, "it lacks post-deploy migration 0003")
 
+    def test_a_unique_index_that_an_earlier_attempt_has_replaced(self):
+        replace = "DROP INDEX CONCURRENTLY IF EXISTS parcels_id; CREATE INDEX CONCURRENTLY parcels_id ON parcels ((1 / (id - 7)));"
+        self.shop.release("old", "v1", m0002_indexes=f"-- syzygy:stage pre_deploy\n{INDEXES} INSERT INTO parcels (id) VALUES (7);")
+        self.shop.configure("old", regions=["eu"])
+        self.shop.release("new", "old", m0003_change=CONCURRENTLY + replace)
+        self.deploy("old")
+        self.pre_deploy("eu", "new")
+        self.ends(80, self.shop.run("eu", "new", "migrate", "--post-deploy", "--deployed"), "division by zero")
+        with self.postgres.connect(self.shop.site.database.rsplit("/", 1)[1]) as connection:
+            connection.execute("DELETE FROM parcels")
+        self.deploy("new")
+        self.rollback_ends(65, "it lacks post-deploy migration 0003")
+
     def test_an_index_and_its_column(self):
         self.ship(POST_DEPLOY + "DROP INDEX parcels_fax; ALTER TABLE parcels DROP COLUMN fax;")
         self.rollback_ends(65, "it lacks post-deploy migration 0003")

@@ -93,4 +93,14 @@ Sql<bool> PostgresSplitSupport::holds_data(const migration::ObjectName& table, c
   return !found.empty();
 }
 
+// The index of a constraint is unique, or that of an exclusion constraint.
+Sql<std::optional<SplitSupport::IndexState>> PostgresSplitSupport::index_state(const migration::ObjectName& index) {
+  const Rows found = SYZYGY_TRY(db_.query(
+      "select not (indisunique or indisexclusion), indisvalid "
+      "from pg_catalog.to_regclass($1) id left join pg_catalog.pg_index on indexrelid = id where id is not null",
+      {migration::sql_name(index)}));
+  if (found.empty()) return std::nullopt;
+  return IndexState{.is_plain = found.front()[0] == "t", .is_valid = found.front()[1] == "t"};
+}
+
 }  // namespace syzygy::db

@@ -25,6 +25,7 @@ class PostgresSplitSupport final : public SplitSupport {
   Sql<migration::Validation> verification_for(const migration::LegacySwap& swap, std::size_t index) override {
     return swap_verification(db_, swap, index);
   }
+  Sql<std::optional<IndexState>> index_state(const migration::ObjectName& index) override;
   Sql<std::vector<PartitionIndex>> partition_indexes(const migration::Action& create) override {
     return read_partition_indexes(db_, create);
   }
