@@ -47,6 +47,7 @@ import new_database_row
 import round_rows
 import schema_row
 import stall_row
+import status_row
 import table_move_row
 import tenants_row
 import type_change_row
@@ -79,6 +80,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "waiters http": lambda: load_rows.waiters(bench, "http", 0.5, 12),
         "waiters grpc": lambda: load_rows.waiters(bench, "grpc", 1.2, 40),
         "joins": lambda: load_rows.joins(bench),
+        "distant status": lambda: status_row.distant_status(bench),
         "crowd": lambda: load_rows.crowd(bench),
         "migrate": lambda: client_rows.migrate(bench),
         "new database": lambda: new_database_row.new_database(bench, fsync=True),

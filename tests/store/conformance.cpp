@@ -424,6 +424,21 @@ TEST_P(StoreConformance, AScanGivesVersions) {
   EXPECT_EQ((*listed)[1].version, b2);
 }
 
+TEST_P(StoreConformance, LoadsManyRecordsInTheOrderOfTheirKeys) {
+  const std::string odd("b\0\"{,\\", 6);
+  const store::Version a = commit_one(*store_, {.key = "a", .bytes = "first"});
+  const store::Version b = commit_one(*store_, {.key = odd, .bytes = odd});
+  const auto records = store_->load_all(std::vector<std::string>{odd, "absent", "a"});
+  ASSERT_TRUE(records);
+  ASSERT_EQ(records->size(), 3u);
+  EXPECT_EQ(records->at(0).value().version, b);
+  EXPECT_EQ(records->at(0).value().bytes, odd);
+  EXPECT_FALSE(records->at(1));
+  EXPECT_EQ(records->at(2).value().version, a);
+  EXPECT_EQ(records->at(2).value().bytes, "first");
+  EXPECT_TRUE(store_->load_all({}).value().empty());
+}
+
 TEST_P(StoreConformance, BigValues) {
   std::string big(1 << 20, '\0');
   std::mt19937 random(7);

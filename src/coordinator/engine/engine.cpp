@@ -15,6 +15,21 @@
 namespace syzygy::engine {
 namespace {
 
+// Visits the records of a page that still exist. They are loaded in batches, so that one reply stays small.
+Result<void> for_each_record(store::Store& store, const std::vector<store::Listed>& page,
+                             const std::function<void(const std::string& key, const std::string& bytes)>& visit) {
+  constexpr std::size_t kBatch = 128;
+  for (std::size_t from = 0; from < page.size(); from += kBatch) {
+    std::vector<std::string> keys;
+    for (std::size_t i = from; i < std::min(from + kBatch, page.size()); ++i) keys.push_back(page[i].key);
+    const auto records = SYZYGY_TRY(store.load_all(keys));
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (const auto& record = records[i]) visit(keys[i], record->bytes);
+    }
+  }
+  return {};
+}
+
 Error refusal(ErrorCode code, std::string reason, std::string message) {
   return Error{code, std::move(reason), std::move(message), {}, Duration{1'000}};
 }
@@ -297,22 +312,20 @@ Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix,
   const auto page = SYZYGY_TRY(store_.scan(std::string(kTargetPrefix).append(prefix), begin, limit));
   std::vector<TargetStatePtr> states;
   states.reserve(page.size());
-  for (const store::Listed& listed : page) {
-    auto loaded = SYZYGY_TRY(store_.load(listed.key));
-    if (!loaded) continue;
+  SYZYGY_TRY(for_each_record(store_, page, [&](const std::string& key, const std::string& bytes) {
     auto state = std::make_shared<TargetState>();
-    auto record = round::decode(loaded->bytes);
+    auto record = round::decode(bytes);
     if (record) {
       state->record = *std::move(record);
     } else {
       // List it as frozen: one damaged target must not hide the others.
-      state->record.target = TargetName{listed.key.substr(kTargetPrefix.size())};
+      state->record.target = TargetName{key.substr(kTargetPrefix.size())};
       state->frozen = true;
     }
     state->epoch = state->record.epoch.empty() ? store_.epoch() : state->record.epoch;
     state->at = state->record.now;
     states.push_back(std::move(state));
-  }
+  }));
   return states;
 }
 
@@ -332,12 +345,10 @@ Result<Engine::Barriers> EngineOfLanes::barriers(std::string_view prefix, std::s
   const auto page = SYZYGY_TRY(store_.scan(std::string(kBarrierPrefix).append(prefix), begin, limit));
   const auto now = SYZYGY_TRY(store_.now());
   Barriers out;
-  for (const store::Listed& listed : page) {
-    const auto loaded = SYZYGY_TRY(store_.load(listed.key));
-    if (!loaded) continue;
-    auto record = barrier::decode(loaded->bytes);
+  SYZYGY_TRY(for_each_record(store_, page, [&](const std::string&, const std::string& bytes) {
+    auto record = barrier::decode(bytes);
     if (record && barrier::is_live(*record, now, options_.barriers)) out.live.push_back(*std::move(record));
-  }
+  }));
   if (page.size() == limit) out.last = page.back().key.substr(kBarrierPrefix.size());
   return out;
 }

@@ -87,6 +87,12 @@ std::optional<Loaded> loaded_of(std::string_view text) {
   return loaded;
 }
 
+// A row of Statements::load.
+std::optional<Loaded> loaded_of(const pg::Row& row) {
+  if (row[4].empty()) return std::nullopt;
+  return Loaded{{row[4], number(row[5]), row[6]}, unhex(row[7])};
+}
+
 // A PostgreSQL array in its text form.
 class Array {
  public:
@@ -639,9 +645,18 @@ Result<std::unique_ptr<PostgresStore>> PostgresStore::open(std::string_view url)
 
 Result<std::optional<Loaded>> PostgresStore::load(const std::string& key) {
   const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load, {hex(key)}));
-  const pg::Row& row = rows.front();
-  if (row[4].empty()) return std::nullopt;
-  return Loaded{{row[4], number(row[5]), row[6]}, unhex(row[7])};
+  return loaded_of(rows.front());
+}
+
+Result<std::vector<std::optional<Loaded>>> PostgresStore::load_all(std::span<const std::string> keys) {
+  std::vector<std::optional<Loaded>> records;
+  if (keys.empty()) return records;
+  Array wanted;
+  for (const std::string& key : keys) wanted.add(hex(key));
+  const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load_all, {wanted.text()}));
+  records.reserve(rows.size());
+  for (const pg::Row& row : rows) records.push_back(loaded_of(row));
+  return records;
 }
 
 Result<std::vector<Listed>> PostgresStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {

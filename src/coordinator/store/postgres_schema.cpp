@@ -330,6 +330,12 @@ Statements::Statements(const std::string& schema) {
   now = {"syzygy_now", select("", "", s)};
   load = {"syzygy_load", select(", r.epoch, r.counter, r.commit_id, encode(r.bytes, 'hex')",
                                 fmt::format(" LEFT JOIN {}.record r ON r.key = decode($1, 'hex')", s), s)};
+  load_all = {"syzygy_load_all", select(", r.epoch, r.counter, r.commit_id, encode(r.bytes, 'hex')",
+                                        fmt::format(" CROSS JOIN unnest($1::text[]) WITH ORDINALITY k (key, place) "
+                                                    "LEFT JOIN {}.record r ON r.key = decode(k.key, 'hex')",
+                                                    s),
+                                        s) +
+                                     " ORDER BY k.place"};
   const std::string listed = ", encode(r.key, 'hex'), r.epoch, r.counter, r.commit_id";
   scan = {"syzygy_scan", select(listed,
                                 fmt::format(" LEFT JOIN LATERAL (SELECT key, epoch, counter, commit_id FROM {}.record "

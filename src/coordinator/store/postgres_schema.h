@@ -40,11 +40,12 @@ std::int64_t lock_of(const std::string& schema, std::string_view key);
 // is read-only. A query that finds nothing still returns one row, with its other columns empty.
 struct Statements {
   explicit Statements(const std::string& schema);
-  Statement now;      // ()
-  Statement load;     // (key in hex) -> epoch, counter, commit, bytes in hex
-  Statement scan;     // (from, to, limit; keys in hex) -> key in hex, epoch, counter, commit
-  Statement since;    // (counter, limit) -> as scan, for records with a higher counter
-  Statement history;  // (key in hex, after, limit) -> revision, bytes in hex
+  Statement now;       // ()
+  Statement load;      // (key in hex) -> epoch, counter, commit, bytes in hex
+  Statement load_all;  // (array of keys in hex) -> as load, one row per key
+  Statement scan;      // (from, to, limit; keys in hex) -> key in hex, epoch, counter, commit
+  Statement since;     // (counter, limit) -> as scan, for records with a higher counter
+  Statement history;   // (key in hex, after, limit) -> revision, bytes in hex
   // Parameters: see postgres.cpp. Returns one outcome letter per change (c, x or b), the comma-separated counters, and
   // a comma-separated item per x: EPOCH:COUNTER:COMMIT:BYTES with the bytes in hex, or empty.
   Statement commit;

@@ -396,19 +396,33 @@ std::string RedisStore::describe() const {
 
 // Reads include the epoch, so the first read after a flush detects it.
 Result<std::optional<Loaded>> RedisStore::load(const std::string& key) {
+  auto records = SYZYGY_TRY(load_all({&key, 1}));
+  return std::move(records.front());
+}
+
+Result<std::vector<std::optional<Loaded>>> RedisStore::load_all(std::span<const std::string> keys) {
   const std::string epoch_key = key_of("epoch");
-  const std::string record_key = key_of("record", key);
-  const std::vector<RedisCommand> commands = {{"TIME"}, {"GET", epoch_key}, {"HMGET", record_key, "version", "bytes"}};
+  std::vector<RedisCommand> commands = {{"TIME"}, {"GET", epoch_key}};
+  const std::size_t first = commands.size();
+  std::vector<std::string> record_keys;
+  record_keys.reserve(keys.size());  // the commands point into it
+  for (const std::string& key : keys) {
+    record_keys.push_back(key_of("record", key));
+    commands.push_back({"HMGET", record_keys.back(), "version", "bytes"});
+  }
   const Duration sent = ServerClock::boot();
   auto replies = read(commands);
   if (!replies) return failed(std::move(replies.error()));
   if (auto learned = learn(*(*replies)[0], *(*replies)[1], sent); !learned) return failed(std::move(learned.error()));
-  const redisReply& record = *replies->back();
-  if (record.type != REDIS_REPLY_ARRAY || record.elements != 2) return failed(foreign(key));
-  if (!is_text(*record.element[0]) && !is_text(*record.element[1])) return std::nullopt;
-  auto loaded = loaded_of(record);
-  if (!loaded) return failed(foreign(key));
-  return loaded;
+  std::vector<std::optional<Loaded>> records(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    const redisReply& record = *(*replies)[first + i];
+    if (record.type != REDIS_REPLY_ARRAY || record.elements != 2) return failed(foreign(keys[i]));
+    if (!is_text(*record.element[0]) && !is_text(*record.element[1])) continue;
+    records[i] = loaded_of(record);
+    if (!records[i]) return failed(foreign(keys[i]));
+  }
+  return records;
 }
 
 Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {

@@ -35,6 +35,7 @@ class RedisStore final : public Store {
   RedisStore& operator=(const RedisStore&) = delete;
 
   Result<std::optional<Loaded>> load(const std::string& key) override;
+  Result<std::vector<std::optional<Loaded>>> load_all(std::span<const std::string> keys) override;
   Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) override;
   Result<std::vector<HistoryRow>> history(const std::string& key, std::uint64_t after, std::size_t limit) override;
   Result<std::vector<CommitResult>> commit(std::span<const Change> changes) override;

@@ -83,6 +83,16 @@ Result<void> check_changes(std::span<const Change> changes) {
   return refuse(*std::ranges::find(changes, *twice, &Change::key), "the key appears twice in one commit");
 }
 
+Result<std::vector<std::optional<Loaded>>> Store::load_all(std::span<const std::string> keys) {
+  std::vector<std::optional<Loaded>> records;
+  records.reserve(keys.size());
+  for (const std::string& key : keys) {
+    auto loaded = SYZYGY_TRY(load(key));
+    records.push_back(std::move(loaded));
+  }
+  return records;
+}
+
 Result<void> Store::live_as(const std::string&) {
   return failure(ErrorCode::kFailedPrecondition, "STORE_NOT_MOVED",
                  fmt::format("The store {} cannot be moved: it exists only in the memory of its process.", describe()));

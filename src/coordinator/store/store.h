@@ -107,6 +107,9 @@ class Store {
 
   virtual Result<std::optional<Loaded>> load(const std::string& key) = 0;
 
+  // One result per key, in order. A backend on another server needs only one round trip.
+  virtual Result<std::vector<std::optional<Loaded>>> load_all(std::span<const std::string> keys);
+
   // Up to `limit` records whose key starts with `prefix` and sorts (bytewise) after `after`, in key order. A short page
   // is the last one.
   virtual Result<std::vector<Listed>> scan(std::string_view prefix, std::string_view after, std::size_t limit) = 0;

@@ -154,7 +154,7 @@ class Doctor {
     const std::size_t findings_before = findings_.size();
     std::size_t seen = 0;
     for (;;) {
-      const auto page = client_->list_targets(request, context_.within(kProbeMax));
+      const auto page = client_->list_targets(request, context_.within(std::max(kProbeMax, config_.connect_timeout)));
       if (!page)
         return bad("targets", page.error().message,
                    migration::suggest(migration::suggested::kStatus, {.daemon = daemon_flags(config_)}));

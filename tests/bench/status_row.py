@@ -1,0 +1,59 @@
+"""`syzygy status` of many targets, while the daemon's store is in another region."""
+
+import json
+import sys
+import time
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+from figures import Bench, Failed
+from servers import STORES, Daemon, run
+
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay of the end-to-end tests
+
+TARGETS = 300
+ROUND_TRIP_MS = 70
+GOAL_SECONDS = 2
+
+
+def distant_status(bench: Bench) -> None:
+    from tests.e2e.support.relay import Relay
+
+    targets = bench.times(TARGETS)
+    for kind, server in STORES.items():
+        with server(bench) as store, closing(Relay(store.port, ROUND_TRIP_MS / 1000)) as relay:
+            with Daemon(bench, "near", store=store.url) as daemon:
+                for number in range(targets):
+                    _join(daemon, f"target-{number}")
+            name = f"`status` of {targets} targets, {ROUND_TRIP_MS} ms from {kind}"
+            measure = partial(_status, bench, store.url.replace(f":{store.port}/", f":{relay.port}/"), targets)
+            seconds = bench.medians(name, {"syzygy": measure}, ours=["syzygy"])["syzygy"]
+        bench.line(name, f"{seconds:.2f} s", goal=f"≤ {GOAL_SECONDS} s", met=seconds <= GOAL_SECONDS)
+
+
+def _join(daemon: Daemon, target: str) -> None:
+    step = {"id": "0001", "direction": "DIRECTION_UP", "stage": "STAGE_PRE_DEPLOY", "content": "0" * 64}
+    request = {
+        "request": {"incarnation": "eu-1", "sequence": 1},
+        "party": "eu",
+        "quorum": {"parties": 3},
+        "lease": "300s",
+        "plan": {"stage": "STAGE_PRE_DEPLOY", "opaque": True, "steps": [step]},
+    }
+    daemon.connection.request("POST", f"/v1/targets/{target}/join", json.dumps(request), {"Content-Type": "application/json"})
+    response = daemon.connection.getresponse()
+    body = response.read().decode()
+    if response.status != 200:
+        raise Failed(body)
+
+
+def _status(bench: Bench, store: str, targets: int) -> float:
+    """Returns seconds. The daemon is started here, so that an earlier release is measured with its own."""
+    with Daemon(bench, "far", store=store) as daemon:
+        began = time.monotonic()
+        listed = run(bench.syzygy, "status", "--daemon", daemon.grpc)
+        seconds = time.monotonic() - began
+    if listed.count("target-") < targets:
+        raise Failed(f"status listed fewer than {targets} targets")
+    return seconds
