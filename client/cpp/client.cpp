@@ -435,7 +435,7 @@ bool may_heal(const Error& error) { return error.code == ErrorCode::kUnavailable
 
 bool is_store_trouble(const Error& error) {
   const bool may_pass = error.code == ErrorCode::kUnavailable || error.code == ErrorCode::kResourceExhausted;
-  return may_pass && error.reason.starts_with("STORE_");
+  return may_pass && error.reason.starts_with("STORE_") && error.reason != "STORE_CONTENDED";
 }
 
 }  // namespace syzygy

@@ -222,7 +222,8 @@ std::optional<Happening> Session::Impl::read_and_prepare() {
 BootTime Session::Impl::join_until() const {
   // With nothing pending, the result is immediate even if no daemon records the visit.
   if (may_go_unheard()) return std::min(join_deadline(), plus(join_began_, options_.leave_bound));
-  if (ever_joined_ || link().store_trouble()) return join_deadline();
+  // A vote with nothing pending does not wait for the store, or scheduled runs would pile up.
+  if (ever_joined_ || (pending_.plan && link().store_trouble())) return join_deadline();
   return std::min(deadline_, plus(join_began_, client_->options().connect_timeout));
 }
 
@@ -252,7 +253,7 @@ std::optional<Happening> Session::Impl::go_on_joining() {
       link().refresh_token()) {
     return go_on_joining();
   }
-  if (is_store_trouble(why.error) && !may_go_unheard()) {
+  if (is_store_trouble(why.error) && pending_.plan) {
     join_began_ = BootClock::now();  // in case the daemon stops answering
     // Other calls give up on a full or read-only store.
     if (!std::exchange(why.passing, true)) link().lost(flight->line(), why, Duration{0});

@@ -132,7 +132,12 @@ Ended coordinate(const Context& context, const MigrateOptions& args, const std::
 // Votes only if the region runs this release, or has deployed it.
 Ended coordinate_rollout(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
                          Migrations& migrations) {
-  const auto target = read_target(context, *client);
+  // Scheduled runs with nothing to do must not pile up while the store is down.
+  const auto is_worth_waiting = [&] {
+    const auto current = migrations.read_plan();
+    return current && !current->plan.steps.empty();
+  };
+  const auto target = read_target(context, *client, is_worth_waiting);
   if (!target) return target.error();
   std::expected<Rollout, Ended> rollout = rollout_of(context.config, args.deployed, *target);
   if (!rollout->obstacle.empty()) {

@@ -187,10 +187,11 @@ void record_pipeline(const Context& context, Client& client, const Ended& ended)
       ", so --post-deploy may vote only once an instance is running: " + error_text(config, answer.error()));
 }
 
-std::expected<v1::Target, Ended> read_target(const Context& context, Client& client) {
+std::expected<v1::Target, Ended> read_target(const Context& context, Client& client,
+                                             const std::function<bool()>& is_worth_waiting) {
   const Config& config = context.config;
-  const auto seen =
-      waiting_for_store(context, [&](const Bound& bound) { return get_target(client, config.target, bound); });
+  const auto seen = waiting_for_store(
+      context, [&](const Bound& bound) { return get_target(client, config.target, bound); }, is_worth_waiting);
   if (seen) return seen->target();
   if (seen.error().reason == "TARGET_UNKNOWN") return v1::Target{};
   return std::unexpected(ended_by_daemon(context, seen.error()));

@@ -25,8 +25,10 @@ void check_deployable(const Context& context, const MigrateOptions& args, Client
 // run with nothing pending has already done so. Failure is only a warning.
 void record_pipeline(const Context& context, Client& client, const Ended& ended);
 
-// Empty if the daemon does not know the target. The error is the command's result.
-std::expected<v1::Target, Ended> read_target(const Context& context, Client& client);
+// Empty if the daemon does not know the target. The error is the command's result. For `is_worth_waiting`, see
+// waiting_for_store().
+std::expected<v1::Target, Ended> read_target(const Context& context, Client& client,
+                                             const std::function<bool()>& is_worth_waiting = {});
 
 // For a --deployed run that may not vote: ends the region's vote for the migrations that this release lacks, in case it
 // is a rollback whose --pre-deploy did not reach the daemon. Returns the command's result if that fails.

@@ -193,7 +193,7 @@ class RedisInTrouble(Trouble, unittest.TestCase):
     def test_a_vote_for_a_target_that_the_daemon_has_not_loaded_waits(self) -> None:
         site = Site(self.daemon)
         self.addCleanup(site.close)
-        site.write(m0001_users=USERS)
+        site.write(m0001_users="-- syzygy:stage post_deploy\n" + USERS)
         (stopped,) = self.stop_still()
         try:
             self.until_not_ready(self.unanswered)
@@ -203,6 +203,17 @@ class RedisInTrouble(Trouble, unittest.TestCase):
         finally:
             os.kill(stopped, signal.SIGCONT)
         self.assertEqual(run.wait(BOUND), 0, run.output())
+
+    def test_a_scheduled_run_with_nothing_pending_does_not_wait(self) -> None:
+        self.all_goes_on()
+        (stopped,) = self.stop_still()
+        try:
+            self.until_not_ready(self.unanswered)
+            flags = ("--regions", "eu", "--release", "v1", "--post-deploy", "--connect-timeout", "2s")
+            run = syzygy(*self.site.migrate("eu", *flags, quorum=None))
+        finally:
+            os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(run.code, 69, run.err)
 
     def test_it_is_emptied(self) -> None:
         """What is gone comes back with the pipelines: they gather anew, and the fence knows what was applied."""

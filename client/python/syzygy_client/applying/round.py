@@ -71,7 +71,8 @@ class Round(Migrate):
         with self.reporting_database_errors():
             self.database.prepare()
             self.refuse_interrupted()
-        view = self._view()
+        # Scheduled runs with nothing to do must not pile up while the store is down.
+        view = self._view() if self.planned else regions.view_of(link, self.target_name)
         rollout = regions.checked_rollout(link, view, self.release, deployed)
         if rollout.obstacle:
             was_pending = bool(self.planned)

@@ -316,7 +316,7 @@ def _refusal(endpoint: Endpoint, response: http.client.HTTPResponse, text: bytes
 
 
 def _is_of_store(reason: str) -> bool:
-    return reason.startswith("STORE_")
+    return reason.startswith("STORE_") and reason != "STORE_CONTENDED"
 
 
 def _retry_after(response: http.client.HTTPResponse) -> Optional[float]:

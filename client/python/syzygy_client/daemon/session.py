@@ -240,7 +240,7 @@ class Session:
         try:
             answer = self._join_fields.send(
                 self._join_request(pending, deadline),
-                lambda body: self._daemon.insist(f"{self._base}/join", body, what, until, deadline - now()),
+                lambda body: self._daemon.insist(f"{self._base}/join", body, what, until, deadline - now() if pending.plan else 0),
             )
         except Unavailable:
             if self._joined:
