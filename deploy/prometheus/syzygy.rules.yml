@@ -44,6 +44,13 @@ groups:
         annotations:
           summary: "the store of syzygyd was lost or restored, so a pause of {{ $labels.target }} may be gone"
           runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target {{ $labels.target }} --reason "store lost" now. Otherwise use --resume, which also ends this alert.'
+      - alert: SyzygyActionRequired
+        expr: max by (target) (syzygy_target_action_required) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.target }} cannot continue until somebody acts"
+          runbook: "Run syzygy status --target {{ $labels.target }} for the cause and the next step."
       - alert: SyzygyWaitsLong
         expr: (max by (target) (syzygy_target_wait_seconds) or on () max(syzygy_oldest_wait_seconds)) > 900
         labels: {severity: ticket}

@@ -169,6 +169,20 @@ tests:
       - {series: 'syzygy_frozen_targets{instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyTargetFrozen, exp_alerts: []}
+  - name: SyzygyActionRequired
+    interval: 1m
+    input_series:
+      - {series: 'syzygy_target_action_required{target="orders",instance="a:7410"}', values: '1x10'}
+      - {series: 'syzygy_target_action_required{target="orders",instance="b:7410"}', values: '1x10'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: SyzygyActionRequired, exp_alerts: []}
+      - eval_time: 6m
+        alertname: SyzygyActionRequired
+        exp_alerts:
+          - exp_labels: {"severity": "ticket", "target": "orders"}
+            exp_annotations:
+              summary: "orders cannot continue until somebody acts"
+              runbook: "Run syzygy status --target orders for the cause and the next step."
   - name: SyzygyTargetStuck
     interval: 1m
     input_series:
