@@ -264,6 +264,8 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
   check_tool_steps(*before);
   if (auto wait = wait_during_hold(migrations, pending_of(config, migrations, files), request, judged)) {
     verdict.wait_during_hold = *std::move(wait);
+    // So far, those notes only say that a tool step may have to wait.
+    if (!verdict.wait_during_hold.empty()) verdict.tool_step_order.clear();
   } else {
     verdict.problems.push_back(problem_of_plan(config, migrations, wait.error()));
   }

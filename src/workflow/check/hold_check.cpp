@@ -77,7 +77,8 @@ class HoldCheck {
                                                std::optional<std::size_t> merged) const {
     if (refusal.reason == "RENAME_OVERTAKES") return std::unexpected(refusal);
     if (!merged) return "";
-    return must_wait(own, file_name(*merged), metadata_of(refusal, "why"));
+    const std::string remedy = metadata_of(refusal, "remedy");
+    return must_wait(own, file_name(*merged), metadata_of(refusal, "why")) + (remedy.empty() ? "" : ". " + remedy);
   }
 
   // `migrate` judges all pending migrations as one release, in which a drop may come too soon after a merged copy.

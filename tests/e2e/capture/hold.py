@@ -174,3 +174,26 @@ class Recovery(HoldTest):
             migrate("v3", "--post-deploy", "--deployed")
             for tenant in (LEAD, "acme", "late"):
                 self.assertEqual((fleet.sql(tenant, RUNS), len(fleet.sql(tenant, Rails.history))), ([(1,)], 4))
+
+
+class Note(CaptureTest):
+    def test_a_tool_step_behind_a_pending_one_gets_one_note_with_advice_that_works(self) -> None:
+        root = Path(self.site().path("project"))
+        (root / "migrations").mkdir(parents=True)
+        commands = 'status = "true"\nrun_to = "bin/rails db:migrate:up VERSION={id}"\nhistory = "schema_migrations.version"\n'
+        (root / "syzygy.toml").write_text(f'dir = "migrations"\nmigrates_at_startup = false\n[capture]\n{commands}')
+
+        def write(number: int, *markers: str) -> None:
+            lines = (f"record schema_migrations version='{number}'", "tool", *markers)
+            (root / f"migrations/{number}_program.sql").write_text("".join(f"-- syzygy:{line}\n" for line in lines))
+
+        author = Repository(root)
+        write(1, "stage post_deploy")
+        author.commit(".")
+        author.must("git switch -qc hotfix")
+        write(2, "stage pre_deploy")
+        verdict = unwrapped(author.must("syzygy check --strict"))
+        self.assertEqual(len(re.findall(r"\bnote\b", verdict)), 1, verdict)
+        self.assertRegex(verdict, "2_program.sql must wait .* add -- syzygy:depends none to migrations/2_program.sql")
+        write(2, "stage pre_deploy", "depends none")
+        self.assertNotIn("note", author.must("syzygy check --strict"))
