@@ -49,7 +49,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.target }} cannot continue until somebody acts"
+          summary: "{{ $labels.target }} needs an operator to continue"
           runbook: "Run syzygy status --target {{ $labels.target }} for the cause and the next step."
       - alert: SyzygyWaitsLong
         expr: (max by (target) (syzygy_target_wait_seconds) or on () max(syzygy_oldest_wait_seconds)) > 900

@@ -181,7 +181,7 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "ticket", "target": "orders"}
             exp_annotations:
-              summary: "orders cannot continue until somebody acts"
+              summary: "orders needs an operator to continue"
               runbook: "Run syzygy status --target orders for the cause and the next step."
   - name: SyzygyTargetStuck
     interval: 1m
