@@ -42,19 +42,18 @@ std::string presence_command(const Config& config, std::vector<std::string> argu
 
 std::string subject_of(const std::string& release) { return release.empty() ? "this release" : "release " + release; }
 
-std::string advice_for_version(const Config& config) {
-  std::string advice = ". Deploy a release that contains that migration, or revert it first if it has a down migration";
+// It comes last, because `abandon` refuses a finished migration, a revert refuses a half-finished one, and the release
+// that lacks the migration cannot tell which it is.
+std::string advice_to_take_back(const Config& config, const StepId& step) {
+  const StepId id = migration::migration_id(step);
+  std::string advice = "\n";
+  if (config.steps_files || id != step) {
+    advice += "If only some steps of that migration are applied, take them back from a release that contains it: " +
+              migration::suggest(migration::suggested::kAbandon, command_flags(config), {id.value}) + "\n";
+  }
+  advice += "Otherwise, you can revert it first if it has a down migration";
   if (config.keep_dropped.count() > 0) advice += ". If it has dropped data, syzygy dropped restore brings that back";
   return advice;
-}
-
-// `abandon` refuses a migration that has finished, which is the usual case, so this advice comes last.
-std::string advice_for_half_finished(const Config& config, const StepId& step) {
-  const StepId id = migration::migration_id(step);
-  if (!config.steps_files && id == step) return "";
-  return "\nIf only some steps of that migration are applied, it cannot be reverted. Take them back from a release "
-         "that contains it: " +
-         migration::suggest(migration::suggested::kAbandon, command_flags(config), {id.value});
 }
 
 std::string advice_for_text(const std::string& file) {
@@ -71,14 +70,14 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
            presence_command(config, {"gate", "--pause"});
   }
   const std::string file = escape_controls(std::string(repeatable_file(StepId{answer.step()})));
-  std::string advice = file.empty() ? advice_for_version(config) : advice_for_text(file);
+  std::string advice = file.empty() ? ". Deploy a release that contains that migration" : advice_for_text(file);
   if (!answer.release().empty()) {
     advice += file.empty()
                   ? ". If it does not break this release, declare that: "
                   : ". If the applied text does not break this release, declare that to a daemon newer than 0.5.0: ";
     advice += presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
   }
-  return file.empty() ? advice + advice_for_half_finished(config, StepId{answer.step()}) : advice;
+  return file.empty() ? advice + advice_to_take_back(config, StepId{answer.step()}) : advice;
 }
 
 std::string compatibility_advice(const Config& config, const v1::Compatibility& answer) {
