@@ -659,6 +659,7 @@ Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& state
 bool hides_triggers(const std::vector<Statement>& statements, const std::vector<Analysis>& analyses) {
   for (std::size_t i = 0; i < std::min(statements.size(), analyses.size()); ++i) {
     const auto is_rule = [](const Action& action) { return action.is<op::CreateRule>(); };
+    // Unlike runs_unknown_code(), this looks at where code is written, and not where it is called.
     const auto has_code = [](const Action& action) { return action.is<op::HiddenCode, op::CreateRoutine>(); };
     if (std::ranges::any_of(analyses[i].actions, is_rule)) return true;
     if (std::ranges::none_of(analyses[i].actions, has_code) || is_split_block(statements[i].text)) continue;

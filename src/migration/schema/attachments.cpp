@@ -6,11 +6,11 @@
 
 #include "base/text.h"
 #include "migration/schema/schema.h"
+#include "migration/sql/analysis/name_uses.h"
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
 #include "migration/sql/text/keywords.h"
-#include "migration/sql/text/tokens.h"
 
 namespace syzygy::migration {
 namespace {
@@ -67,10 +67,7 @@ ObjectName sequence_in(const JsonValue& expression) {
   if (!calls_nextval(expression) || arguments.empty()) return {};
   const JsonValue& cast = child(arguments.front(), "TypeCast");
   const JsonValue& constant = child(cast.empty() ? arguments.front() : child(cast, "arg"), "A_Const");
-  const TokenList name(Dialect::kPostgres, view(child(constant, "sval"), "sval"));
-  std::size_t first = 0;
-  if (!name.is_name(first)) return {};
-  ObjectName sequence = name.qualified_name(first);
+  ObjectName sequence = relation_named(view(child(constant, "sval"), "sval"));
   sequence.kind = ObjectKind::kSequence;
   return sequence;
 }

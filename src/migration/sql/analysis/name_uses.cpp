@@ -69,12 +69,9 @@ void add_names_in_strings(std::string_view code, std::vector<NameUse>& uses) {
     const bool is_argument = tokens[i - 1].text == "(" && tokens[i + 1].text != "|" &&
                              tokens[i - 2].is_any({"NEXTVAL", "CURRVAL", "SETVAL", "PG_GET_SERIAL_SEQUENCE"});
     if (!is_cast && !is_argument) continue;
-    const std::string value = string_value(tokens[i]).value_or("");
-    const TokenList name(Dialect::kPostgres, value);
-    std::size_t first = 0;
-    if (!name.is_name(first)) continue;
-    add_name_use(tokens[i - 2].is("SETVAL") ? NameUse::Kind::kChange : NameUse::Kind::kReference,
-                 name.qualified_name(first), uses);
+    const ObjectName relation = relation_named(string_value(tokens[i]).value_or(""));
+    if (relation.name.empty()) continue;
+    add_name_use(tokens[i - 2].is("SETVAL") ? NameUse::Kind::kChange : NameUse::Kind::kReference, relation, uses);
   }
 }
 
@@ -174,6 +171,12 @@ std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analy
   for (const ObjectName& name : analysis.names) add_name_use(NameUse::Kind::kReference, name, uses);
   add_names_in_strings(code, uses);
   return uses;
+}
+
+ObjectName relation_named(std::string_view regclass) {
+  const TokenList tokens(Dialect::kPostgres, regclass);
+  std::size_t first = 0;
+  return tokens.is_name(first) ? tokens.qualified_name(first) : ObjectName{};
 }
 
 std::string with_optional_names_in(std::string_view schema, const std::set<std::string>& names,

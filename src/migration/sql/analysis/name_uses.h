@@ -23,6 +23,9 @@ struct NameUse {
 // It includes nextval('s') and 't'::regclass, and the qualified names in a routine's body and in dynamic SQL.
 std::vector<NameUse> name_uses(std::string_view statement, const Analysis& analysis);
 
+// The relation that a string of type regclass names. Its name is empty if the string is no name.
+ObjectName relation_named(std::string_view regclass);
+
 // The statement with `schema` before those of its optional names that are in `names`.
 std::string with_optional_names_in(std::string_view schema, const std::set<std::string>& names,
                                    std::string_view statement);
