@@ -77,7 +77,9 @@ class SplitTest(BranchTest):
         self.assertIn("answers the questions about lines 1, 2", self.split(UPDATE + CONVERT, "post_deploy"))
         self.split(UPDATE + CONVERT, "1=pre_deploy", "2=post_deploy")
         self.assertEqual([self.stages_with(text) for text in ("UPDATE log", "RENAME")], [["pre_deploy"], ["post_deploy"]])
-        self.assertRegex(self.split(DROP_KEY + ADD_KEY, code=REFUSED), r"(?s)--stage 2=post_deploy.*--stage 1=post_deploy")
+        self.assertRegex(
+            self.split(DROP_KEY + ADD_KEY, code=REFUSED), r"(?s)--stage 1=post_deploy --stage 2=pre_deploy.*--stage 2=post_deploy"
+        )
         self.assertNotIn("drops the unique", self.split(DROP_KEY + ADD_KEY, "1=post_deploy", code=REFUSED))
         self.split(DROP_KEY + ADD_KEY, "post_deploy")
         self.assertEqual(self.stages_with("one_code"), ["post_deploy"])

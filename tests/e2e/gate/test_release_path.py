@@ -172,7 +172,7 @@ class Help(unittest.TestCase):
         commands = set(re.findall(r"^  ([a-z-]+)  ", syzygy("--help").out, re.MULTILINE))
         self.assertEqual(len(commands), 8)
         self.assertLess(commands, commands_of(help_of(program)))
-        for command, count in (("migrate", 13), ("check", 5), ("run", 6), ("split", 9)):
+        for command, count in (("migrate", 14), ("check", 5), ("run", 6), ("split", 9)):
             flags = flags_in(syzygy(command, "--help").out) - {"--help-all"}
             self.assertEqual(len(flags), count, command)
             self.assertLess(flags, flags_in(help_of(program, command)))

@@ -56,7 +56,7 @@ def stable_lines(output: str) -> list[str]:
 
 def shows(documented: str, printed: str) -> bool:
     """A page may shorten a line, and then ends it with " ..."."""
-    return printed.startswith(documented.removesuffix("...")) if documented.endswith(" ...") else printed == documented
+    return f"{printed} ".startswith(documented.removesuffix("...")) if documented.endswith(" ...") else printed == documented
 
 
 class ExampleTest(unittest.TestCase):

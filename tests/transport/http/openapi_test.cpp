@@ -214,9 +214,15 @@ std::string shape_of(const Node& schema) {
 using Shapes = std::map<std::string, std::string>;  // by the name of a field or parameter
 
 Shapes properties_of(const Node& schema) {
-  EXPECT_EQ(shape_of(schema), "object properties=" + schema.at("properties")) << schema.name;
+  // A proto cannot say which fields the daemon requires.
+  const Node* const required = schema.find("required");
+  EXPECT_EQ(shape_of(schema), std::string("object ") + (required != nullptr ? "required= " : "") +
+                                  "properties=" + schema.at("properties"))
+      << schema.name;
   Shapes shapes;
   for (const Node& property : below(schema, {"properties"}).children) shapes[property.name] = shape_of(property);
+  if (required == nullptr) return shapes;
+  for (const std::string& name : required->items) EXPECT_TRUE(shapes.contains(name)) << schema.name << "." << name;
   return shapes;
 }
 
