@@ -14,7 +14,17 @@ from ..support.redis import Redis
 from ..support.site import Ended, Site
 
 # The highest that each release reads.
-RECORD_FORMATS = {"6653bb8": 2, "98a4f1a": 4, "7143278": 6, "074d409": 6, "0110e06": 6, "4ad0ebd": 6, "7c75d4c": 6, "60d9810": 6, "53662c6": 6}
+RECORD_FORMATS = {
+    "6653bb8": 2,
+    "98a4f1a": 4,
+    "7143278": 6,
+    "074d409": 6,
+    "0110e06": 6,
+    "4ad0ebd": 6,
+    "7c75d4c": 6,
+    "60d9810": 6,
+    "53662c6": 6,
+}
 STORES = ("postgresql", "redis")
 MIGRATIONS = {
     "m0001_parcels": "CREATE TABLE parcels (id int, fax text);",
