@@ -169,7 +169,7 @@ check_answers() {
 check_upgrade() {
   local commit directories=()
   prepare_programs
-  for commit in $(grep '^RECORD_FORMATS' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}' | tail -n "$(size +1 1)"); do
+  for commit in $(sed -n '/^RECORD_FORMATS/,/^}/p' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}' | tail -n "$(size +1 1)"); do
     build_released "$commit"
     directories+=("build/released/$commit")
   done

@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from figures import Bench, Failed
-from servers import STORES, Daemon, run
+from servers import STORES, Daemon, Postgres, Redis, run
 
 sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay of the end-to-end tests
 
@@ -18,17 +18,10 @@ GOAL_SECONDS = 2
 
 
 def distant_status(bench: Bench) -> None:
-    from tests.e2e.support.relay import Relay
-
     targets = bench.times(TARGETS)
     for kind, server in STORES.items():
-        with server(bench) as store, closing(Relay(store.port, ROUND_TRIP_MS / 1000)) as relay:
-            with Daemon(bench, "near", store=store.url) as daemon:
-                for number in range(targets):
-                    _join(daemon, f"target-{number}")
-            name = f"`status` of {targets} targets, {ROUND_TRIP_MS} ms from {kind}"
-            measure = partial(_status, bench, store.url.replace(f":{store.port}/", f":{relay.port}/"), targets)
-            seconds = bench.medians(name, {"syzygy": measure}, ours=["syzygy"])["syzygy"]
+        name = f"`status` of {targets} targets, {ROUND_TRIP_MS} ms from {kind}"
+        seconds = bench.medians(name, {"syzygy": partial(_status, bench, server, targets)}, ours=["syzygy"])["syzygy"]
         bench.line(name, f"{seconds:.2f} s", goal=f"≤ {GOAL_SECONDS} s", met=seconds <= GOAL_SECONDS)
 
 
@@ -48,12 +41,22 @@ def _join(daemon: Daemon, target: str) -> None:
         raise Failed(body)
 
 
-def _status(bench: Bench, store: str, targets: int) -> float:
+def _status(bench: Bench, server: type[Redis | Postgres], targets: int) -> float:
     """Returns seconds. The daemon is started here, so that an earlier release is measured with its own."""
-    with Daemon(bench, "far", store=store) as daemon:
+    from tests.e2e.support.relay import Relay
+
+    with (
+        server(bench) as store,
+        closing(Relay(store.port)) as relay,
+        Daemon(bench, "distant", store=store.url.replace(f":{store.port}/", f":{relay.port}/")) as daemon,
+    ):
+        for number in range(targets):
+            _join(daemon, f"target-{number}")
+        relay.set_round_trip(ROUND_TRIP_MS / 1000)
         began = time.monotonic()
         listed = run(bench.syzygy, "status", "--daemon", daemon.grpc)
         seconds = time.monotonic() - began
+        relay.set_round_trip(0)
     if listed.count("target-") < targets:
         raise Failed(f"status listed fewer than {targets} targets")
     return seconds

@@ -61,6 +61,9 @@ class Relay:
         self.port: int = self._listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
 
+    def set_round_trip(self, seconds: float) -> None:
+        self._delay = seconds / 2
+
     def cut(self) -> None:
         """Closes the open connections and drops what they have not delivered."""
         with self._lock:
