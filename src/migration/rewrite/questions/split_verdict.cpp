@@ -111,6 +111,17 @@ std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSourc
   return fixes;
 }
 
+// An INSERT ... SELECT without a stage can wait until old code has stopped. CREATE TABLE AS cannot, because new code
+// needs the table.
+void offer_late_copy(Dialect dialect, const std::vector<Statement>& written, std::optional<Stage> answer,
+                     const std::string& flag, Objection& objection) {
+  const bool inserts = !written.empty() && begins_with(dialect, written.back().text, {"INSERT"});
+  if (objection.rule != kStaleCopy.id || !inserts || answer) return;
+  objection.fixes.front() = with_condition(kStaleCopy.ruling.if_no, edit_fix("keep the copy current with a trigger"));
+  objection.fixes.push_back(split_fix(
+      "if new code works while the copy is still missing, copy once old code has stopped", flag + "post_deploy"));
+}
+
 // It must not send its reader back to split. `by_line`: --stage without a line is taken, or would answer more.
 Objection about_original(Objection objection, const Migration& original, const SplitSource& source,
                          const SplitOptions& options, bool by_line) {
@@ -140,14 +151,7 @@ Objection about_original(Objection objection, const Migration& original, const S
     }
     const std::string flag = "--stage " + (by_line ? std::to_string(source.place.line) + "=" : "");
     objection.fixes = fixes_for_question(objection, source, answer, flag);
-    // CREATE TABLE AS cannot wait, because new code needs the table.
-    const bool inserts = !written.empty() && begins_with(options.dialect, written.back().text, {"INSERT"});
-    if (objection.rule == kStaleCopy.id && inserts && !answer) {
-      objection.fixes.front() =
-          with_condition(kStaleCopy.ruling.if_no, edit_fix("keep the copy current with a trigger"));
-      objection.fixes.push_back(split_fix(
-          "if new code works while the copy is still missing, copy once old code has stopped", flag + "post_deploy"));
-    }
+    offer_late_copy(options.dialect, written, answer, flag, objection);
     state_late_effects(options.dialect, written, objection.fixes);
     if (answer && answer != objection.stage) {
       objection.notes.push_back("The statement stays " + std::string(to_string(objection.stage)) +
