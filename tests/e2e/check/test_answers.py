@@ -84,6 +84,14 @@ class SplitTest(BranchTest):
         self.split(DROP_KEY + ADD_KEY, "post_deploy")
         self.assertEqual(self.stages_with("one_code"), ["post_deploy"])
 
+    def test_a_copy_into_a_new_table_can_wait_for_the_deployment(self):
+        copy = "CREATE TABLE sizes (id int, size int);\nINSERT INTO sizes SELECT id, size FROM items;\n"
+        self.assertRegex(self.split(copy, code=REFUSED), r"(?s)copy is still missing.*--stage (2=)?post_deploy")
+        self.split(copy, "2=post_deploy")
+        self.assertEqual(
+            [self.stages_with(text) for text in ("CREATE TABLE sizes", "INSERT INTO sizes")], [["pre_deploy"], ["post_deploy"]]
+        )
+
     def test_one_answer_serves_any_number_of_data_changes_but_no_key(self):
         self.split(UPDATE * 30, "pre_deploy")
         self.assertEqual(self.stages_with("UPDATE"), ["pre_deploy"])
