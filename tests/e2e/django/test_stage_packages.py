@@ -51,6 +51,14 @@ class PackageTest(StagedTest):
         self.assertEqual(self.shop.query(columns), [("id", None), ("sealed", None)])
         self.assertEqual(self.shop.query("SELECT to_regclass('syzygy_kept_defaults')"), [(None,)])
 
+    def test_ignore_gate_only_warns_if_pending_checks_prevent_keeping_a_default(self) -> None:
+        parent = 'migrations.AddField("Order", "parent", models.ForeignKey("shop.Order", models.CASCADE, null=True))'
+        self.shop.step("0002_sealed", f"{parent}, {SEALED}", "0001_initial")
+        row = 'migrations.RunSQL("INSERT INTO shop_order (id, parent_id, sealed) VALUES (7, 7, true)")'
+        self.shop.step("0003_row", f"{row}, {SEALED.replace('Add', 'Alter')}", "0002_sealed")
+        self.assertRegex(self.manage("migrate", "--ignore-gate"), "migrate would fail .* pending trigger events")
+        self.assertEqual(self.shop.query("SELECT parent_id FROM shop_order WHERE id = 7"), [(7,)])
+
     def test_a_column_that_is_filled_and_then_made_not_null(self) -> None:
         nullable = 'migrations.AddField("Order", "sealed", models.IntegerField(null=True))'
         self.shop.step("0002_sealed", f"{nullable}, {FILL}, {SEALED.replace('Add', 'Alter')}", "0001_initial")

@@ -11,12 +11,13 @@ from django.db.migrations.operations.base import Operation
 from django.db.migrations.state import ProjectState
 
 from ...base.patching import replaced
-from ...database.backends import is_lock_timeout
+from ...database.backends import is_lock_timeout, state_of
 from ...database.fence import words_of
 from ...database.own_tables import WouldBePublished
 from ...online.migration import is_appended, run_deferred_sql
 
 LOCK_TIMEOUT = "50ms"  # it may lock tables that the migration leaves alone, and their writers queue behind it
+_STATES_OF_APPLIER = ("", "08", "40", "57")  # it handles a lost connection, a serialization failure and a cancellation
 
 
 class Trial(Operation):
@@ -45,9 +46,10 @@ class Trial(Operation):
                     cursor.execute(f"SET LOCAL lock_timeout = '{LOCK_TIMEOUT}'")
                 self._operation.database_forwards(app_label, schema_editor, from_state, to_state)
                 transaction.set_rollback(True, using=connection.alias)
-        except OperationalError as error:
-            if not is_lock_timeout(error):  # the applier handles a cancellation or a lost connection
-                raise
         except (DatabaseError, WouldBePublished) as error:
+            if is_lock_timeout(error):
+                return
+            if isinstance(error, OperationalError) and state_of(error)[:2] in _STATES_OF_APPLIER:
+                raise
             why = words_of(error) if isinstance(error, DatabaseError) else str(error)
             self._warn(f"while old code runs, migrate would fail at this migration of {app_label}: {why}")
