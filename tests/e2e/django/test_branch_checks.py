@@ -69,6 +69,30 @@ class BranchTest(DeveloperCase):
         (said,) = self.about_order()
         self.assertIn('add ("shop", "0002_less") to its dependencies', said)
 
+    def test_code_that_deletes_stays_behind_the_removal_of_a_cascade(self):
+        self.models(Order=[NOTE, SIZE], Site=[MEMO, "origin = ForeignKey(Order, CASCADE, null=True)"])
+        self.manage("makemigrations")
+        self.manage("migrate")
+        self.code("Site.objects.create(origin=Order.objects.create())")
+        self.commit()
+        self.models(Order=[NOTE, SIZE], Site=[MEMO])
+        self.manage("makemigrations", "--name", "less")
+        self.manage("makemigrations", "shop", "--empty", "--name", "purge")
+        path = self.root / "shop/migrations/0005_purge.py"
+        empty = path.read_text()
+
+        def write(call, stage):
+            code = f'migrations.RunPython(lambda apps, _: apps.get_model("shop", "Order").objects.all().{call})'
+            path.write_text(f'{empty}    stage = "{stage}"\n    operations = [{code}]\n')
+
+        write("delete()", "post_deploy")
+        self.manage("migrate")
+        self.assertEqual(self.code("print(Order.objects.count(), Site.objects.count())"), "0 1")
+        for call, passes in (("delete()", False), ("update(size=1)", True)):
+            write(call, "pre_deploy")
+            (advice,) = (one["safe"] for one in self.lint(code=1) if one["rule"] == "stage-order")
+            self.assertEqual("replace the dependency" in advice, passes, call)
+
     def test_code_passes_waiting_code_only_if_they_name_different_models(self):
         self.sql("0002_late", "UPDATE shop_site SET memo = 'a' WHERE id = 1", "0001_initial", "post_deploy")
         self.commit()

@@ -10,8 +10,9 @@ from django.db import migrations
 from django.db.migrations.autodetector import MigrationAutodetector
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
-from django.db.models import UniqueConstraint
+from django.db.models import DO_NOTHING, SET_NULL, UniqueConstraint
 
+from ..analysis.on_delete import PROTECTING
 from ..analysis.stage.config import Key
 from ..analysis.stage.constraints import named
 from ..analysis.stage.fields import alterations
@@ -46,11 +47,14 @@ class _Work(NamedTuple):
     only_removes: bool = False
     key_fields: FrozenSet[str] = frozenset()  # of the unique keys that it adds or drops
     constrains: FrozenSet[Key] = frozenset()  # the model whose existing rows must satisfy it
+    changes_deletes: bool = False  # until it has run, delete() still follows a relation
 
     def precedes(self, later: "_Work") -> bool:
         """Whether this waiting operation must run first."""
         if self.drops_default:  # code that names a field does not depend on its temporary default
             return self.footprint.conflicts(later.footprint._replace(words=frozenset()))
+        if self.changes_deletes and "delete" in later.footprint.words:  # a cascade can begin at any model
+            return True
         if not self.key_fields.isdisjoint(later.footprint.words):  # an upsert needs the new key, and the old one may reject a row
             return True
         if self.footprint.words and later.constrains and (not self.models or later.constrains <= self.models):
@@ -153,12 +157,14 @@ class Branching:
     def _work_of(self, app: str, operation: Any, state: ProjectState) -> _Work:
         touched = online_footprint(app, operation, state, self._inference.connection)
         drops_default = self._drops_default(app, operation, state)
-        only_removes = drops_default or isinstance(operation, _REMOVALS)
+        model = state.models.get((app, model_of(operation)))
+        changes_deletes = model is not None and _changes_deletes(model, operation)
+        only_removes = drops_default or (isinstance(operation, _REMOVALS) and not changes_deletes)
         used = (subject[-1].lower() for subject in touched.uses if subject[0] == "field")
-        key_fields = frozenset(used if _changes_key(state.models.get((app, model_of(operation))), operation) else ())
+        key_fields = frozenset(used if _changes_key(model, operation) else ())
         is_constraint = isinstance(operation, (migrations.AddConstraint, migrations.AlterUniqueTogether))
         constrains = frozenset([(app, model_of(operation) or "")] if is_constraint else ())
-        return _Work(touched, _models_named(touched.words, state), drops_default, only_removes, key_fields, constrains)
+        return _Work(touched, _models_named(touched.words, state), drops_default, only_removes, key_fields, constrains, changes_deletes)
 
     def _drops_default(self, app: str, operation: Any, state: ProjectState) -> bool:
         model = state.models.get((app, model_of(operation)))
@@ -188,6 +194,18 @@ def _changes_key(model: Any, operation: Any) -> bool:
     is_removal = isinstance(operation, migrations.RemoveConstraint)
     constraint = named(model, operation.name) if is_removal else getattr(operation, "constraint", None)
     return isinstance(operation, migrations.AlterUniqueTogether) or isinstance(constraint, UniqueConstraint)
+
+
+def _changes_deletes(model: Any, operation: Any) -> bool:
+    """Whether it ends an on_delete that destroys or protects rows. Those of a deleted model are lost anyway."""
+    if isinstance(operation, migrations.DeleteModel):
+        return any(_on_delete(field) in PROTECTING for field in model.fields.values())
+    old = model.fields.get(operation.name) if isinstance(operation, (migrations.RemoveField, migrations.AlterField)) else None
+    return old is not None and _on_delete(old) not in (None, DO_NOTHING, SET_NULL, _on_delete(operation.field))
+
+
+def _on_delete(field: Any) -> Any:
+    return getattr(getattr(field, "remote_field", None), "on_delete", None)
 
 
 def _models_named(words: AbstractSet[str], state: ProjectState) -> FrozenSet[Key]:
