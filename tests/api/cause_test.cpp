@@ -301,7 +301,7 @@ TEST(Cause, ARegionWhoseLeaseHasEndedMayBeDown) {
   EXPECT_THAT(offered_excuses(p.cause()), ElementsAre("ap-south", "eu-west"));
 }
 
-TEST(Cause, AnOfferToSkipARegionWarnsUnlessThePlanIsPreDeploy) {
+TEST(Cause, AnOfferToSkipARegionWarnsUnlessNothingIsPostDeploy) {
   const std::string warning = "Migration 0042 can break old code in a region that is skipped.";
   const std::string advice = warning + " Only if no old code runs in ap-south, continue without it";
   Plan drop = Played::plan("0042");

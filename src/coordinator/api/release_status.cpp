@@ -405,7 +405,9 @@ std::string excuse_warning(const round::Record& record) {
   for (const PendingMigration& pending : pending_migrations(record)) {
     if (pending.step.stage != Stage::kPreDeploy) return warning("Migration " + pending.step.id.value);
   }
-  return {};
+  // A pre-deploy plan does not show whether its release has such a migration.
+  const auto is_pre_deploy = [](const round::Round* r) { return r->plan.stage == PlanStage::kPreDeploy; };
+  return std::ranges::any_of(waiting, is_pre_deploy) ? warning("A later post-deploy migration") : "";
 }
 
 std::string excuse_warning(const round::Record& record, const PartyName& party) {

@@ -61,7 +61,7 @@ bool lacks_pending(const round::Record& record, std::span<const PendingMigration
 // What a party without instances last deployed or ran. Empty if it has instances, or has never reported any.
 ReleaseName idle_release(const round::Record& record, const PartyName& party);
 
-// What continuing without any party can break, as a sentence; empty if only pre-deploy migrations are known to wait.
+// What continuing without any party can break, as a sentence; empty if no post-deploy migration waits or can follow.
 std::string excuse_warning(const round::Record& record);
 // The same for one party, which is more exact if its release is known.
 std::string excuse_warning(const round::Record& record, const PartyName& party);

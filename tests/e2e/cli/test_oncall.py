@@ -95,6 +95,16 @@ class OnCall(CliTest):
             self.assertIn("Migration 0002 can break old code in a region that is skipped. Only if no old code runs in ap-south", offer)
         self.assertIn("us-east joined and stopped waiting", site.status())
 
+    def test_an_offer_before_the_deployment_warns_of_the_next_stage(self) -> None:
+        site = self.site(m0001_users=USERS)
+        self.assertEqual(site.together(), [0, 0, 0], site.said())
+        site.write(m0002_more=MORE, m0003_drop="DROP TABLE users;")
+        for party in ("eu-west", "us-east"):
+            site.start(*site.migrate(party, "--pre-deploy"), name=f"waits-{party}")
+        site.until("2 of 3 here")
+        (offer,) = [line for line in site.status().splitlines() if "target excuse" in line]
+        self.assertIn("can break old code in a region that is skipped. Only if no old code runs in ap-south", offer)
+
     def test_a_frozen_applier_that_blocks_its_successor_requires_action(self) -> None:
         site = self.site(True, m0001_slow="-- syzygy:no-transaction\n-- syzygy:stage pre_deploy\nSELECT pg_sleep(600);")
         frozen = site.start(*site.migrate("eu-west", "--lease", LEASE, quorum=1), name="frozen")
