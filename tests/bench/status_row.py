@@ -1,6 +1,5 @@
 """`syzygy status` of many targets, while the daemon's store is in another region."""
 
-import json
 import sys
 import time
 from contextlib import closing
@@ -10,7 +9,7 @@ from pathlib import Path
 from figures import Bench, Failed
 from servers import STORES, Daemon, Postgres, Redis, run
 
-sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the relay of the end-to-end tests
+sys.path.append(str(Path(__file__).resolve().parents[2]))  # for the support of the end-to-end tests
 
 TARGETS = 300
 ROUND_TRIP_MS = 70
@@ -25,24 +24,9 @@ def distant_status(bench: Bench) -> None:
         bench.line(name, f"{seconds:.2f} s", goal=f"≤ {GOAL_SECONDS} s", met=seconds <= GOAL_SECONDS)
 
 
-def _join(daemon: Daemon, target: str) -> None:
-    step = {"id": "0001", "direction": "DIRECTION_UP", "stage": "STAGE_PRE_DEPLOY", "content": "0" * 64}
-    request = {
-        "request": {"incarnation": "eu-1", "sequence": 1},
-        "party": "eu",
-        "quorum": {"parties": 3},
-        "lease": "300s",
-        "plan": {"stage": "STAGE_PRE_DEPLOY", "opaque": True, "steps": [step]},
-    }
-    daemon.connection.request("POST", f"/v1/targets/{target}/join", json.dumps(request), {"Content-Type": "application/json"})
-    response = daemon.connection.getresponse()
-    body = response.read().decode()
-    if response.status != 200:
-        raise Failed(body)
-
-
 def _status(bench: Bench, server: type[Redis | Postgres], targets: int) -> float:
     """Returns seconds. The daemon is started here, so that an earlier release is measured with its own."""
+    from tests.e2e.support.daemon import join_alone
     from tests.e2e.support.relay import Relay
 
     with (
@@ -51,7 +35,7 @@ def _status(bench: Bench, server: type[Redis | Postgres], targets: int) -> float
         Daemon(bench, "distant", store=store.url.replace(f":{store.port}/", f":{relay.port}/")) as daemon,
     ):
         for number in range(targets):
-            _join(daemon, f"target-{number}")
+            join_alone(f"http://{daemon.http}", f"target-{number}")
         relay.set_round_trip(ROUND_TRIP_MS / 1000)
         began = time.monotonic()
         listed = run(bench.syzygy, "status", "--daemon", daemon.grpc)

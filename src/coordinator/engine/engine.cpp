@@ -8,27 +8,13 @@
 #include "base/name.h"
 #include "engine/counters.h"
 #include "engine/lane.h"
+#include "engine/record_pages.h"
 #include "engine/sink.h"
 #include "engine/stepped.h"
 #include "round/codec.h"
 
 namespace syzygy::engine {
 namespace {
-
-// Visits the records of a page that still exist. They are loaded in batches, so that one reply stays small.
-Result<void> for_each_record(store::Store& store, const std::vector<store::Listed>& page,
-                             const std::function<void(const std::string& key, const std::string& bytes)>& visit) {
-  constexpr std::size_t kBatch = 128;
-  for (std::size_t from = 0; from < page.size(); from += kBatch) {
-    std::vector<std::string> keys;
-    for (std::size_t i = from; i < std::min(from + kBatch, page.size()); ++i) keys.push_back(page[i].key);
-    const auto records = SYZYGY_TRY(store.load_all(keys));
-    for (std::size_t i = 0; i < keys.size(); ++i) {
-      if (const auto& record = records[i]) visit(keys[i], record->bytes);
-    }
-  }
-  return {};
-}
 
 Error refusal(ErrorCode code, std::string reason, std::string message) {
   return Error{code, std::move(reason), std::move(message), {}, Duration{1'000}};

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/lane.h"
+#include "engine/record_pages.h"
 #include "round/codec.h"
 #include "round/format.h"
 
@@ -21,13 +22,11 @@ Result<std::optional<std::size_t>> highest_format_held(store::Store& store) {
   std::optional<std::size_t> highest;
   for (std::string after;;) {
     const auto page = SYZYGY_TRY(store.scan(kTargetPrefix, after, kScanPage));
-    for (const store::Listed& listed : page) {
-      const auto loaded = SYZYGY_TRY(store.load(listed.key));
-      const bool readable = loaded && round::decode(loaded->bytes);  // a damaged one may begin with any number
-      highest = std::max(highest.value_or(0), known_format(readable ? round::format_of(loaded->bytes) : 0));
-      if (highest == round::kRecordVersion) return highest;
-    }
-    if (page.size() < kScanPage) return highest;
+    SYZYGY_TRY(for_each_record(store, page, [&](const std::string&, const std::string& bytes) {
+      const bool readable = round::decode(bytes).has_value();  // a damaged one may begin with any number
+      highest = std::max(highest.value_or(0), known_format(readable ? round::format_of(bytes) : 0));
+    }));
+    if (page.size() < kScanPage || highest == round::kRecordVersion) return highest;
     after = page.back().key;
   }
 }

@@ -21,6 +21,19 @@ def post_json(url: str, body: Mapping[str, Any], headers: Optional[Mapping[str, 
         return json.load(answer)
 
 
+def join_alone(url: str, target: str) -> None:
+    """Creates the target, with a round in which one of three regions waits."""
+    step = {"id": "0001", "direction": "DIRECTION_UP", "stage": "STAGE_PRE_DEPLOY", "content": "0" * 64}
+    request = {
+        "request": {"incarnation": "eu-1", "sequence": 1},
+        "party": "eu",
+        "quorum": {"parties": 3},
+        "lease": "300s",
+        "plan": {"stage": "STAGE_PRE_DEPLOY", "opaque": True, "steps": [step]},
+    }
+    post_json(f"{url}/v1/targets/{target}/join", request)
+
+
 class Daemon:
     """Starts at construction, at addresses that stay the same over kill() and start(). $SYZYGYD names the binary."""
 
