@@ -235,7 +235,7 @@ class Doctor {
     }
     client_ = *client;
     v1::ListTargetsRequest one;
-    one.set_page_size(1);  // each listed target costs the daemon a round trip to its store
+    one.set_page_size(1);  // an older daemon makes a round trip to its store for each listed target
     const auto answer = client_->list_targets(one, context_.within(kProbeMax));
     if (answer) {
       check_clock(*answer);
