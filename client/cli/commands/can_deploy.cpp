@@ -1,7 +1,7 @@
 // syzygy can-deploy: prints whether a release can run on the current schema.
 #include <boost/json.hpp>
 
-#include "base/name.h"
+#include "base/escaping.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
 #include "client/cli/output/result.h"
@@ -38,7 +38,7 @@ Exit run_command(const Context& context, const CanDeployArgs& args) {
                (code == kExitOk     ? "safe: "
                 : code == kExitPlan ? "not safe: "
                                     : "unknown: ") +
-                   escape_controls(answer.message));
+                   sanitize_text(answer.message));
   return code;
 }
 
