@@ -60,10 +60,22 @@ class Queries(ProjectTest):
         self.assertEqual(round_trips, 1)
         self.assertLessEqual(statements, 30)
 
-    def test_an_insert_adds_only_one_reading_and_one_query(self):
+    def test_an_insert_adds_only_one_reading(self):
         _, of_definitions = self.traffic_of_a_step("ALTER TABLE {} ADD note text;")
-        _, with_inserts = self.traffic_of_a_step("INSERT INTO {} VALUES (1);")
-        self.assertLessEqual(with_inserts, of_definitions + 1)  # every second step inserts
+        # Every second step inserts. An autovacuum can add a query, because its transaction might be a savepoint of the step.
+        round_trips, with_inserts = self.traffic_of_a_step("INSERT INTO {} VALUES (1);")
+        self.assertLess(round_trips, 1.3)
+        self.assertLess(with_inserts, of_definitions + 0.8)
+
+    def test_a_savepoint_is_noticed_after_steps_without_a_reading(self):
+        shop = self.project(
+            True,
+            m0001_create="CREATE TABLE t (id int); INSERT INTO t VALUES (1);",
+            m0002_add="ALTER TABLE t ADD a int;",
+            m0003_add="ALTER TABLE t ADD b int;",
+            m0004_retry="SAVEPOINT s; INSERT INTO t VALUES (2); ROLLBACK TO s;",
+        )
+        self.assertRegex(self.ends(0, shop.run("migrate", "--local")).err, "0004: .*rolled back")
 
     def test_rows_that_a_definition_rewrites_are_not_counted_for_the_next_step(self):
         shop = self.project(

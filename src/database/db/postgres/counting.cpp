@@ -80,7 +80,8 @@ void PostgresCounting::start() {
 
 Counted PostgresCounting::stop() {
   is_started_ = false;
-  is_skipping_ = false;
+  // The skipped step's transaction does not belong to the range of the next step.
+  if (std::exchange(is_skipping_, false) && baseline_) ++baseline_->next_transaction;
   counted_.locks = lock_log_.locks();
   return std::exchange(counted_, {});
 }
