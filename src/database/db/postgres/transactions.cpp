@@ -93,8 +93,8 @@ bool PostgresTransactions::asks_for(std::string_view setting) const {
 
 // The timeouts that release the locks of a frozen or unreachable client after one lease: the first if the server waits
 // for a statement, the second if it is blocked sending results. A shorter value of the role is kept.
-std::string PostgresTransactions::release_timeouts(std::string_view local) const {
-  std::string select = "select 1";
+std::vector<PostgresTransactions::Timeout> PostgresTransactions::timeouts_within_lease() const {
+  std::vector<Timeout> timeouts;
   for (const char* name : {"idle_in_transaction_session_timeout", "tcp_user_timeout"}) {
     const bool known = !std::string_view(name).starts_with("tcp") || session_->server_version() >= 120000;
     if (!known || asks_for(name)) continue;
@@ -103,11 +103,16 @@ std::string PostgresTransactions::release_timeouts(std::string_view local) const
         "extract(epoch from pg_catalog.regexp_replace(pg_catalog.current_setting('{}'), '([0-9])$', "
         "E'\\\\1ms')::interval)",
         name);
-    select +=
-        ", " + set_config(name,
-                          fmt::format("least(nullif({} * 1000, 0), {})::bigint::text", current, options_.lease.count()),
-                          local);
+    timeouts.push_back(
+        {name, fmt::format("least(nullif({} * 1000, 0), {})::bigint::text", current, options_.lease.count())});
   }
+  return timeouts;
+}
+
+// Returns 1, followed by the value of each timeout.
+std::string PostgresTransactions::release_timeouts(std::string_view local) const {
+  std::string select = "select 1";
+  for (const auto& [name, value] : timeouts_) select += ", " + set_config(name, value, local);
   return select;
 }
 
@@ -165,6 +170,7 @@ Result<void> PostgresTransactions::connect() {
                                                            .report_after = options_.report_after}));
   }
 
+  timeouts_ = timeouts_within_lease();
   const std::string pooled =
       asks_for(kKeepsSession) ? "false" : "pg_catalog.pg_backend_pid() <> " + std::to_string(session_->announced_pid());
   std::vector<std::string> statements{
@@ -185,6 +191,9 @@ Result<void> PostgresTransactions::connect() {
   const Row& backend = replies.rows[1].front();
   pooled_ = backend[0] == "t";
   backend_ = {backend[1], backend[2]};
+  // Every step sets them again, and the server takes longer to compute them than to run a small statement.
+  for (std::size_t i = 0; i < timeouts_.size(); ++i)
+    timeouts_[i].value = quoted_literal(replies.rows[2].front()[i + 1]);
   replies.rows.erase(replies.rows.begin() + std::ssize(statements) - 2);
   replies.rows.erase(replies.rows.begin(), replies.rows.begin() + static_cast<std::ptrdiff_t>(own));
   on_connected(std::move(replies.rows));

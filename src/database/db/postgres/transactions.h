@@ -95,6 +95,12 @@ class PostgresTransactions : public Driver {
   PostgresCounting counting_{*this};
 
  private:
+  struct Timeout {
+    std::string name;
+    std::string value;  // an SQL expression
+  };
+
+  [[nodiscard]] std::vector<Timeout> timeouts_within_lease() const;
   [[nodiscard]] std::string settings(std::string_view local) const;
   [[nodiscard]] std::string release_timeouts(std::string_view local) const;
   [[nodiscard]] std::vector<std::string> write_settings(std::string_view set, Duration lock_timeout);
@@ -109,6 +115,7 @@ class PostgresTransactions : public Driver {
   bool pooled_ = false;
   bool withholds_messages_ = false;
   Backend backend_;
+  std::vector<Timeout> timeouts_;
   PostgresMessage queue_;
   std::optional<RunOptions> queue_options_;  // set if the queue may take long
   std::uint32_t watch_key_ = 0;              // behind a pooler: see PostgresWatch::Subject
