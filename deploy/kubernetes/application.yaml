@@ -141,7 +141,7 @@ spec:
             - --pre-deploy
             - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
-          image: "registry.example.com/syzygy:0.7.0"
+          image: "registry.example.com/syzygy:0.8.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           env:
@@ -199,7 +199,7 @@ spec:
             - sh
             - -c
             - exit 0
-          image: "registry.example.com/syzygy:0.7.0"
+          image: "registry.example.com/syzygy:0.8.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           env:
@@ -249,7 +249,7 @@ spec:
               mountPath: /run/syzygy
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
-          image: "registry.example.com/syzygy:0.7.0"
+          image: "registry.example.com/syzygy:0.8.0"
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command:
@@ -427,7 +427,7 @@ spec:
               mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
-          image: "registry.example.com/syzygy:0.7.0"
+          image: "registry.example.com/syzygy:0.8.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -598,7 +598,7 @@ spec:
                   mountPath: /syzygy/config
           containers:
             - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.7.0"
+              image: "registry.example.com/syzygy:0.8.0"
               imagePullPolicy: IfNotPresent
               workingDir: /syzygy/config
               command:

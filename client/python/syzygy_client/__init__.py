@@ -6,6 +6,6 @@ The import name differs from django-syzygy's ``syzygy``, so that both can be ins
 
 from .compat import old_paths
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 old_paths.install()
