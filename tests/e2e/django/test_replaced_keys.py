@@ -143,6 +143,17 @@ class ReplacedKeyTest(DeveloperCase):
         _, written = self.generate(f"{A}; {C}" + named("new", "fields=['a', 'c']"), "y\n")
         self.assertEqual(written, [["pre_deploy", "RenameField"], ["post_deploy", "AddConstraint"], ["RemoveConstraint"]])
 
+    def test_a_key_moves_between_a_field_and_unique_together(self):
+        """A new database runs the operations as written. Django gives both keys one name, and drops both with unique=True."""
+        alone = "a = IntegerField(default=1, unique=True)"
+        self.generate(alone)
+        for version in (A + together("a"), alone):
+            self.generate(version)
+            self.manage("migrate")
+            keys = "SELECT count(*) FROM pg_constraint WHERE conrelid = 'shop_ticket'::regclass AND contype = 'u'"
+            self.assertEqual(self.site.query(keys), [(1,)])
+            self.manage("migrate", "shop", "zero", "--ignore-gate")
+
     def test_a_key_that_keeps_its_name_gets_a_warning_without_transactional_ddl(self):
         self.generate(SHAPES["same"].old)
         self.settings("from django.db.backends.postgresql.features import DatabaseFeatures\nDatabaseFeatures.can_rollback_ddl = False")

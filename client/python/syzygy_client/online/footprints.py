@@ -8,7 +8,7 @@ from django.db import migrations
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
 
-from ..analysis.stage.constraints import mentioned_names, named
+from ..analysis.stage.constraints import mentioned_names, named, together
 from ..analysis.stage.fields import alterations, column, is_text
 from ..analysis.stage.operations import model_of
 from ..analysis.stage.verdict import Kind
@@ -55,6 +55,7 @@ def _of_one(app: str, operation: Any, state: ProjectState) -> Footprint:
     name = model_of(operation) or ""
     model = state.models.get((app, name))
     changes, uses = set(_changed(app, name, operation, model)), {("model", app, name), *_used(app, name, operation, model)}
+    changes.update(("key", app, name, one) for one in _with_changed_key(operation, model))
     return Footprint(frozenset(changes), frozenset(uses), frozenset() if changes else _words(operation))
 
 
@@ -76,6 +77,14 @@ def _changed(app: str, name: str, operation: Any, model: Any) -> Iterator[Subjec
         yield "option", app, name, type(operation).__name__
         if isinstance(operation, migrations.AlterModelOptions) and model and _is_managed(operation) != _is_managed(model):
             yield "model", app, name
+
+
+def _with_changed_key(operation: Any, model: Any) -> Set[str]:
+    """The fields that gain or lose a key of their own. Django cannot tell unique=True from a unique_together of one field."""
+    if model and isinstance(operation, migrations.AlterUniqueTogether):
+        return {names[0] for names in together(model) ^ set(operation.option_value or ()) if len(names) == 1}
+    old = model.fields.get(operation.name) if model and isinstance(operation, migrations.AlterField) else None
+    return {operation.name} if old is not None and old.unique != operation.field.unique else set()
 
 
 def _is_managed(owner: Any) -> bool:
