@@ -237,6 +237,7 @@ class Tracks {
 
   // Whether no trigger, constraint or foreign key ties the updated columns to others.
   [[nodiscard]] bool changes_only_assigned(const ObjectName& table, const op::Update& update) const {
+    if (update.assigned.empty()) return false;  // an UPDATE inside WITH does not list its columns
     const auto is_constrained = [&](const std::string& column) { return before_.is_constrained(table, column); };
     return reads_only_named_ && plain_table(table) != nullptr && std::ranges::none_of(update.assigned, is_constrained);
   }

@@ -164,6 +164,7 @@ class ReleasePairs(ProjectTest):
         on_other = "CREATE TRIGGER f BEFORE UPDATE ON o FOR EACH ROW EXECUTE FUNCTION f();"
         for earlier, later, code in [
             ("", "UPDATE t SET c = b", 0),
+            ("", "WITH changed AS (UPDATE t SET id = 0) UPDATE o SET n = 1", 65),
             ("", "ALTER TABLE t ALTER b DROP NOT NULL", 0),
             ("", "ALTER TABLE t ALTER id DROP NOT NULL", 65),
             (function.format("NEW.b := NEW.a") + in_a_block, "UPDATE t SET c = b", 65),
