@@ -14,6 +14,7 @@ namespace {
 // The validation of that constraint in the existing steps. `name` is as SQL spells it.
 std::optional<Validation> written_validation(const Context& context, const std::string& name) {
   for (const GeneratedStep& step : context.options.written_steps) {
+    if (!step.up.text.contains(name)) continue;  // otherwise each constraint would parse every step
     for (const Statement& statement : statements_of(Dialect::kPostgres, step.up).value_or(std::vector<Statement>{})) {
       if (auto validation = read_validation(statement.text); validation && validation->name == name) return validation;
     }
