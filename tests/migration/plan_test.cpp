@@ -283,6 +283,18 @@ TEST(FirstDeployment, KeepsThePlanWhereTheStageLeavesNothingOut) {
   EXPECT_EQ(plan(simple, {}, first({})).plan, plan(simple, {}, request(PlanStage::kPreDeploy)).plan);
 }
 
+// Its caller then applies both stages. Released clients do so too, and must come to the same plan.
+TEST(FirstDeployment, DefersNoUpdateThatALaterOneOfTheTableWouldPass) {
+  std::vector all{migration("1", "CREATE TABLE a (x int, y int);"), migration("2", "UPDATE a SET x = 1;"),
+                  migration("3", "UPDATE a SET y = 1;")};
+  all[1].up.stage = Stage::kPostDeploy;
+  all[2].up.stage = Stage::kPreDeploy;
+  EXPECT_THAT(ids(plan(all, {}, request(PlanStage::kPreDeploy))), ElementsAre("1", "3"));
+  PlanRequest deferring = first({});
+  deferring.first_deployment->lacked_from = StepId{"2"};
+  EXPECT_EQ(refusal(all, {}, deferring).reason, "PLAN_AMBIGUOUS");
+}
+
 // --- files that cannot be meant
 
 TEST(MigrationPlan, BrokenSqlIsToldAsThat) {

@@ -115,12 +115,15 @@ class ReleasePairs(ProjectTest):
             return self.state(connection)
 
     def during_hold_of(self, first):
-        project = self.project(True, m0001_shop=FIRST_MIGRATION)
+        return self.during_hold(FIRST_MIGRATION, RECIPES[first])
+
+    def during_hold(self, tables, recipe):
+        project = self.project(True, m0001_shop=tables)
         (project.root / "syzygy.toml").write_text('dir = "migrations"\nsteps_files = true\nsteps_format = 2\n')
         self.git(project, "init", "-qb", "main")
         self.merge(project)
         self.ends(0, project.run("migrate", "--local"))
-        self.ends(0, self.write(project, RECIPES[first]))
+        self.ends(0, self.write(project, recipe))
         self.merge(project)
         self.ends(0, project.run("migrate", "--local", "--pre-deploy"))
         return project
@@ -179,6 +182,16 @@ class ReleasePairs(ProjectTest):
                 (project.dir / "0002_pending.sql").write_text("-- syzygy:stage post_deploy\nUPDATE t SET a = id;")
                 (project.dir / "0003_later.sql").write_text(f"-- syzygy:stage pre_deploy\n{later};")
                 self.ends(code, project.run("migrate", "--local", "--pre-deploy"), "depends on" if code else "0003")
+
+    def test_an_enum_gains_a_value_during_the_move_of_its_column(self):
+        tables = "CREATE TYPE tier AS ENUM ('free'); CREATE TABLE users (id bigint PRIMARY KEY, plan tier);"
+        move = """CREATE TABLE plans (user_id bigint PRIMARY KEY REFERENCES users ON DELETE CASCADE, name tier);
+INSERT INTO plans (user_id, name) SELECT id, plan FROM users;
+ALTER TABLE users DROP COLUMN plan;"""
+        project = self.during_hold(tables, Recipe([move], ["--stage", "pre_deploy"]))
+        self.assertNotIn(NOTE, self.ends(0, self.write(project, Recipe(["ALTER TYPE tier ADD VALUE 'paid';"]))).out)
+        self.ends(0, project.run("migrate", "--local", "--pre-deploy"), "0003")
+        self.ends(0, project.run("migrate", "--local", "--post-deploy"), "0002")
 
     def test_a_rename_is_not_declared_independent_of_a_pending_step(self):
         project = self.during_hold_of("Add a required column")
