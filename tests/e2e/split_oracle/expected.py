@@ -48,13 +48,18 @@ def after_old_write(change: Change, before: Rows, after: Rows, migrated: Rows, c
             continue
         changed = _changed(old_before[key], old_after[key], old_after[key])
         taken = {change.renamed.get(column, column) for column in changed}
-        taken |= {fill.column for fill in change.fills if changed & {*fill.inputs}}
+        taken |= {fill.column for fill in change.fills if changed & _followed_inputs(fill, old_before[key], kept[key])}
         row.update({column: value for column, value in kept[key].items() if column not in taken})
     return expected
 
 
 def _is_current(fill: Fill, inputs: Row, row: Row) -> bool:
     return row[fill.column] == fill.value(inputs)
+
+
+def _followed_inputs(fill: Fill, inputs: Row, row: Row) -> set[str]:
+    """Once new code has written a column that has a dropped input, the inputs that stay no longer reach it (docs/limits.md)."""
+    return set(fill.dropped if fill.dropped and not _is_current(fill, inputs, row) else fill.inputs)
 
 
 def must_be_rejected(change: Change, before: Rows, after: Rows, current: Rows) -> bool:

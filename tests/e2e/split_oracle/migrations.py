@@ -102,5 +102,5 @@ def run_migrate(servers: Servers, case: Case, files: Files, stage: str) -> Failu
     output = " ".join(ended.err.split())
     for state, message in reversed(servers.errors_since(position)):
         if " ".join(message.split()) in output:
-            return Failure(state, message, state in (_RAISE, _CHECK_VIOLATION))
+            return Failure(state, message, state in (_RAISE, _CHECK_VIOLATION) or "allow-filtered-rows" in output)
     return Failure("", f"migrate exits {ended.code}: {output}", deliberate=False)

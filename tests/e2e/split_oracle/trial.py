@@ -21,6 +21,7 @@ from .traffic import Traffic
 from .workspace import CHANGE_FILE, NEXT_FILE, SETUP_FILE
 
 _DATA_ERRORS = ("22", "23")  # SQLSTATE classes: a value that does not fit, and a violated constraint
+_UNDEFINED_OBJECT = "42704"  # such as an index that was dropped with its column
 _STATEMENTS_BETWEEN_STAGES = 12
 _WAIVED_STATEMENTS_BETWEEN_STAGES = 5
 
@@ -201,9 +202,11 @@ class _Trial:
         else:
             _require_none(self._lost_values(), "after a stop")
             self._check_old_code_can_write()
-        original_fails = not self._traffic.new and self._apply_original()
+        original_fails = None if self._traffic.new else self._apply_original()
         if not original_fails and not failure.deliberate:
             raise Violation("file fails", self._result.message)
+        if original_fails and original_fails.state == failure.state == _UNDEFINED_OBJECT:
+            return  # the file fails on every database, so it cannot reach production
         if missing := self._missing_old_names():
             raise Violation("after a stop: the previous release cannot run", f"{', '.join(missing)} is gone after {self._result.message}")
 
