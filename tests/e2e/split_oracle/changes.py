@@ -96,7 +96,8 @@ class Change:
         unusual = any(f" added {name} " in self.sql or name in (c.type.sql for c in columns) for name in ("required", "positive"))
         if self.kind in ("type_key", "add_primary_key"):  # without a sequence, `split` asks about upserts
             unusual = self.table.partitioned or (self.kind == "type_key" and not self.table.key_sequence)
-        return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual)
+        discards_values = any(fill.dropped and fill.above is not None for fill in self.fills)  # in the rows that it does not copy
+        return self.kind in _EVERYDAY and not (self.table.features or troubled or unusual or discards_values)
 
     @property
     def atomic_sql(self) -> str:
