@@ -34,6 +34,24 @@ class Flushes(ProjectTest):
         self.assertEqual(self.flushed_after(*self.shop.coordination()), {1, 2, 3})
 
 
+class Interruptions(ProjectTest):
+    def test_a_run_does_not_continue_in_another_session(self):
+        """It could not know whether the server has lost the steps before."""
+        shop = self.project(
+            True,
+            m0001_a="CREATE TABLE a ();",
+            m0002_end="SELECT pg_terminate_backend(pg_backend_pid());",
+            m0003_b="CREATE TABLE b ();",
+        )
+        self.assertNotEqual(shop.run("migrate", "--local").code, 0)
+        self.assertEqual(shop.sql("SELECT step FROM syzygy.history"), [("0001",)])
+
+    def test_a_run_that_has_lost_its_claim_stops(self):
+        shop = self.project(True, m0001_claim="UPDATE syzygy.fence SET token = token + 1;", m0002_a="CREATE TABLE a ();")
+        self.assertNotEqual(shop.run("migrate", "--local").code, 0)
+        self.assertEqual(shop.sql("SELECT to_regclass('a')"), [(None,)])
+
+
 class Queries(ProjectTest):
     def traffic(self, tables, change):
         """The round trips and statements of a run with two steps for each table: its creation, and the change."""
@@ -58,7 +76,7 @@ class Queries(ProjectTest):
     def test_the_cost_of_a_step_is_bounded(self):
         round_trips, statements = self.traffic_of_a_step("ALTER TABLE {} ADD note text;")
         self.assertEqual(round_trips, 1)
-        self.assertLessEqual(statements, 30)
+        self.assertLessEqual(statements, 28)
 
     def test_an_insert_adds_only_one_reading(self):
         _, of_definitions = self.traffic_of_a_step("ALTER TABLE {} ADD note text;")

@@ -1,7 +1,7 @@
 // build_records.h - which audit rows a run that builds an empty database has already written. Pure.
 //
 // The queries that keep those rows current cost as much as a small step, and test suites run hundreds of such steps.
-// Each step requires its predecessor in the history, so it can rely on what was committed together with that.
+// No step runs unless its predecessor is in the history, so it can rely on what was committed together with that.
 #pragma once
 
 #include <optional>

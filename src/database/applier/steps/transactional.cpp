@@ -11,11 +11,14 @@
 namespace syzygy::applier {
 namespace {
 
-// No region acts on a step that builds a new development database. If the server crashes, it loses whole steps with
-// their history, and the next run applies them again.
+bool builds_development_database(const history::RunInfo& run) {
+  return run.empty_database && run.round.value.starts_with(history::kLocalRoundPrefix);
+}
+
+// No region acts on such a step. If the server crashes, it loses whole steps with their history, and the next run
+// applies them again.
 bool leaves_flush_to_last_step(const StepContext& context) {
-  return context.run.empty_database && context.run.round.value.starts_with(history::kLocalRoundPrefix) &&
-         !context.options.last;
+  return builds_development_database(context.run) && !context.options.last;
 }
 
 }  // namespace
@@ -35,7 +38,9 @@ ApplyResult TransactionalOperation::run_transaction() {
   const std::optional<std::string>& covered = runner_.kept().covered;
   const TransactionBody body = [&](const db::RunOptions& waits) {
     started = db::Steady::now();
-    auto done = runner_.require_pending();
+    // A local run has one session, which holds the step lock. While its claim stands, a history that was empty has
+    // what that session has committed. A step that was adopted meanwhile fails at the history's unique index.
+    auto done = builds_development_database(context_.run) ? db::Sql<void>{} : runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = db_.open_step();
     if (done && covered) done = db_.keeping()->watch_losses();
