@@ -82,7 +82,7 @@ class Author:
         return None
 
     def _follow(self, fix: str, problem: Diagnostic, attempt: Attempt) -> Attempt | None:
-        if (PRE if self._case.change.stage == POST else POST) in fix:
+        if (PRE if self._case.change.stage == POST else POST) in fix and not self._case.change.suits_both_stages:
             return None
         if (arguments := split_arguments(fix)) is not None:
             is_true = not re.search(r"=(once|existing)|both|--organize|--database", " ".join(arguments))

@@ -44,6 +44,7 @@ class Change:
     needs_marker: bool = True  # without one, the statements alone suggest the other stage
     ignores: str = ""  # the rules that the author has answered
     needs_no_lock: bool = False  # `split` must ship it without a comment that accepts a lock
+    suits_both_stages: bool = False  # a fix that chooses the other stage is true too
 
 
 @dataclass(frozen=True)
@@ -142,7 +143,8 @@ def swapped_trigger(choose: random.Random) -> Change:
     drops_first = choose.random() < 0.5
     statements = (new, drop, create) if drops_first else (new, create, drop)
     counted = "SELECT NOT EXISTS (SELECT id FROM orders WHERE id > 400 EXCEPT SELECT id FROM sales)"
-    return Change("swapped trigger", choose.choice([PRE, POST]), statements, (_INSERT,), (_INSERT,), base, counted, needs_marker=False)
+    stage = choose.choice([PRE, POST])
+    return Change("swapped trigger", stage, statements, (_INSERT,), (_INSERT,), base, counted, needs_marker=False, suits_both_stages=True)
 
 
 def replaced_overload(choose: random.Random) -> Change:
