@@ -71,20 +71,25 @@ class StepLoop {
       case Settled::What::kApplied:
         break;
       case Settled::What::kNotApplied:
-        return std::nullopt;
+        // A step in a new database may not check its predecessor, whose unflushed commit a server crash can have lost.
+        return request_.run.empty_database ? lost_earlier_step(settled->snapshot) : std::nullopt;
       case Settled::What::kBegun:
         return PartlyApplied{};
       case Settled::What::kFencedOut:
         return FencedOut{settled->snapshot.claim.token, false};
     }
     // The new connection may lead to a promoted standby, so the earlier steps are checked in this snapshot too.
+    if (auto lost = lost_earlier_step(settled->snapshot)) return lost;
+    return applied_step(step, std::nullopt, settled->snapshot.outcome.has_value());
+  }
+
+  [[nodiscard]] std::optional<RunEnding> lost_earlier_step(const history::Snapshot& snapshot) const {
     Plan earlier;
     const std::span<const Step> steps = request_.plan.first(index_);
     earlier.steps.assign(steps.begin(), steps.end());
-    if (const auto missing = first_missing(earlier, settled->snapshot)) {
-      return Changed{"step " + missing->value + " of this run is missing from the history after reconnecting"};
-    }
-    return applied_step(step, std::nullopt, settled->snapshot.outcome.has_value());
+    const auto missing = first_missing(earlier, snapshot);
+    if (!missing) return std::nullopt;
+    return Changed{"step " + missing->value + " of this run is missing from the history after reconnecting"};
   }
 
   Completed applied_step(const migration::PlannedStep& step, std::optional<Duration> took, bool outcome_written) {

@@ -1,7 +1,11 @@
 """A run on an empty database omits the waits for the disk and the queries that it does not need."""
 
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
+import psycopg
+
+from ..support.processes import wait_until
 from ..support.project import ProjectTest
 from ..support.relay import Relay
 
@@ -35,21 +39,32 @@ class Flushes(ProjectTest):
 
 
 class Interruptions(ProjectTest):
-    def test_a_run_does_not_continue_in_another_session(self):
-        """It could not know whether the server has lost the steps before."""
-        shop = self.project(
-            True,
-            m0001_a="CREATE TABLE a ();",
-            m0002_end="SELECT pg_terminate_backend(pg_backend_pid());",
-            m0003_b="CREATE TABLE b ();",
-        )
-        self.assertNotEqual(shop.run("migrate", "--local").code, 0)
-        self.assertEqual(shop.sql("SELECT step FROM syzygy.history"), [("0001",)])
+    def reconnect_after(self, statement):
+        """Ends the applier's session during the second of three steps, after running this statement."""
+        shop = self.project(True, m0001_a="SELECT 1;", m0002_wait="SELECT pg_advisory_xact_lock(7);", m0003_b="CREATE TABLE b ();")
+        waiter = "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted"
+        with ThreadPoolExecutor() as pool, psycopg.connect(shop.env["DATABASE_URL"]) as holder:
+            holder.execute("SELECT pg_advisory_xact_lock(7)")
+            run = pool.submit(shop.run, "migrate", "--local")
+            [(pid,)] = wait_until("the second step waits", lambda: shop.sql(waiter))
+            shop.sql(statement)
+            shop.sql(f"SELECT pg_terminate_backend({pid}, 30000)")
+        return run.result(), [step for (step,) in shop.sql("SELECT step FROM syzygy.history ORDER BY step")]
+
+    def test_a_run_continues_in_another_session(self):
+        run, history = self.reconnect_after("SELECT 1")
+        self.assertEqual((run.code, history), (0, ["0001", "0002", "0003"]), run.err)
+
+    def test_a_run_stops_if_the_server_has_lost_an_unflushed_step(self):
+        run, history = self.reconnect_after("DELETE FROM syzygy.history")
+        self.assertEqual(history, [], run.err)
+        self.ends(80, run, "step 0001 of this run is missing")
 
     def test_a_run_that_has_lost_its_claim_stops(self):
         shop = self.project(True, m0001_claim="UPDATE syzygy.fence SET token = token + 1;", m0002_a="CREATE TABLE a ();")
         self.assertNotEqual(shop.run("migrate", "--local").code, 0)
         self.assertEqual(shop.sql("SELECT to_regclass('a')"), [(None,)])
+        self.assertEqual(shop.sql("SELECT step FROM syzygy.history"), [("0001",)])
 
 
 class Queries(ProjectTest):

@@ -36,11 +36,13 @@ ApplyResult TransactionalOperation::run_transaction() {
   waiter.allow_reconnect();
   auto started = db::Steady::now();
   const std::optional<std::string>& covered = runner_.kept().covered;
+  // A session that holds the step lock reconnects only to settle a step, and apply_steps() then compares the history.
+  // Until then, a history that was empty has what the session has committed. A step that was adopted meanwhile fails
+  // at the history's unique index.
+  const bool knows_history = builds_development_database(context_.run) && runner_.session().in_break_glass();
   const TransactionBody body = [&](const db::RunOptions& waits) {
     started = db::Steady::now();
-    // A local run has one session, which holds the step lock. While its claim stands, a history that was empty has
-    // what that session has committed. A step that was adopted meanwhile fails at the history's unique index.
-    auto done = builds_development_database(context_.run) ? db::Sql<void>{} : runner_.require_pending();
+    auto done = knows_history ? db::Sql<void>{} : runner_.require_pending();
     if (done) done = runner_.tool_history().prepare_database(waits);
     if (done) done = db_.open_step();
     if (done && covered) done = db_.keeping()->watch_losses();
