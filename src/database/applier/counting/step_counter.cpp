@@ -101,9 +101,10 @@ const StepReport* StepCounter::finish(bool applied) {
   std::erase_if(finished.tables, [&](const auto& table) { return is_left_out(table.first); });
   if (counted.incomplete) finished.caveats.insert(Caveat::kIncomplete);
   const bool has_rows = std::ranges::any_of(finished.tables, [](const auto& table) { return table.second.rows.any(); });
-  // A savepoint that writes has a transaction ID of its own.
+  // A savepoint that writes has a transaction ID of its own. The step's own ID can precede the range, so a step that
+  // names a savepoint always asks.
   const bool has_only_own_id =
-      applied && is_one_transaction_ && counted.transactions.end == counted.transactions.first + 1;
+      applied && is_one_transaction_ && !can_roll_back_ && counted.transactions.end == counted.transactions.first + 1;
   if (has_rows && !has_only_own_id && counting_.may_have_rolled_back(counted.transactions, can_roll_back_))
     finished.caveats.insert(Caveat::kRolledBack);
   return &finished;
