@@ -39,6 +39,12 @@ MOVES = {
         "guests.prefs",
     ),
     "from deleted rows": ("", FROM_CARDS + "DELETE FROM cards;", REUSE, "cards"),
+    "after a decimal number": (
+        "ALTER TABLE badges ADD score numeric DEFAULT 0.5;",
+        "UPDATE badges SET is_known = true, score = 0.5 WHERE guest IN (SELECT id FROM guests WHERE prefs ? 'tel');" + CLEAR,
+        WRITE,
+        "guests.prefs",
+    ),
     "in one statement": (
         "",
         "WITH gone AS (DELETE FROM cards RETURNING *) UPDATE guests SET phone = tel FROM gone WHERE gone.id = guests.id;",
@@ -300,7 +306,7 @@ class Retention(MovesTest):
         self.restore("0002", code=-signal.SIGKILL, SYZYGY_KILL_AT="restore.advanced")
         self.age_copies(RETENTION)
         self.sql("CREATE TRIGGER later BEFORE UPDATE ON badges FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()")
-        self.run_cli("dropped", "restore", "0002")
+        self.restore("0002", code=REFUSED, said=["later"])
         self.assertNotIn("restoring", self.states())
         self.assert_retention_restarted()
 

@@ -45,9 +45,10 @@ where text !~* '^(alter|drop|lock|comment|grant|revoke|set|reset|analyze|create[
     select place, token, case when token ~ '^"' then replace(substr(token, 2, length(token) - 2), '""', '"') else lower(token) end as name,
       lag(lower(token)) over written as previous, lead(token) over written as next,
       sum((token in ('(', '['))::int - (token in (')', ']'))::int) over written = 0 as is_outermost
-    from regexp_matches(text collate "C", '-{2}[^' || chr(10) || ']*|''[^'']*''|(?:"[^"]*")+|(?:[^[:space:][:punct:]]|[_$])+|[^[:space:]]', 'g')
+    from regexp_matches(text collate "C", '-{2}[^' || chr(10) || ']*|''[^'']*''|(?:"[^"]*")+|[0-9]+[.][0-9]*|[.][0-9]+|'
+        || '(?:[^[:space:][:punct:]]|[_$])+|[^[:space:]]', 'g')
       with ordinality matches (match, place), lateral (select match[1]) matched (token)
-    where token !~ '^(-{2}|[0-9]+$)' window written as (order by place)),
+    where token !~ '^(-{2}|[.]?[0-9][0-9.]*$)' window written as (order by place)),
   numbered as (
     select *, is_outermost and previous in ('set', ',') as is_target,
       case when not bool_or(is_outermost and lower(token) in ('from', 'where', 'returning') and previous not in ('distinct', '.')) over written
