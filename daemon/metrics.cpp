@@ -54,8 +54,7 @@ class TargetSeries {
         of.incompatible_targets);
     add(target, "stuck", "1 while the target counts in syzygy_stuck_targets.", of.stuck_targets);
     add(target, "failed", "1 while the target counts in syzygy_failed_targets.", of.failed_targets);
-    add(target, "action_required",
-        "1 while the target's last change has left it red, as after a timeout or a long lock wait.",
+    add(target, "action_required", "1 while the target is red, as after a timeout or a long lock wait.",
         of.targets_requiring_action);
     add(target, "store_lost",
         "1 for 24 hours after the store was lost or restored, or until an operator pauses or resumes.",

@@ -16,7 +16,7 @@ void TargetGauges::see(const engine::TargetState& state) {
   seen.epoch = state.epoch;
   seen.revision = record.revision;
   seen.alerts = api::alerts_of(record, api::kDefaultPatience, before);
-  seen.requires_action = api::cause_of(record).attention == api::Attention::kNeedsSomebody;
+  seen.requires_action = api::cause_of(record, state.frozen).attention == api::Attention::kNeedsSomebody;
   for (const round::Round& r : record.rounds) {
     if (r.state == round::State::kIndeterminate) seen.indeterminate = true;
     if (round::is_final(r.state)) continue;
@@ -35,11 +35,12 @@ void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
   all.waiting_parties += seen.waiting_parties;
   all.silent_instances += seen.silent_instances;
   if (seen.indeterminate) ++all.indeterminate_targets;
-  if (seen.requires_action) ++all.targets_requiring_action;
+  bool requires_action = seen.requires_action;
   bool stuck = false;
   for (const api::Alert& alert : seen.alerts) {
     const Duration age = now - alert.since;
     if (alert.is_stuck() && alert.from <= now) stuck = true;
+    if (alert.is_stalled() && alert.from <= now) requires_action = true;
     if (alert.kind == Kind::kFailed) ++all.failed_targets;
     if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
     if (alert.kind == Kind::kStoreLost && age < api::kStoreLossLasts) ++all.targets_with_lost_store;
@@ -48,6 +49,7 @@ void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
     if (alert.kind == Kind::kOverdue) all.oldest_pending_post_deploy = std::max(all.oldest_pending_post_deploy, age);
   }
   if (stuck) ++all.stuck_targets;
+  if (requires_action) ++all.targets_requiring_action;
 }
 
 TargetGauges::Totals TargetGauges::totals(Instant now) const {

@@ -4,6 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <span>
+#include <string>
+
+#include "round/step.h"
 
 namespace syzygy::daemon {
 namespace {
@@ -38,6 +42,36 @@ TEST(TargetGauges, ATargetIsStuckAfterTwoHoursWithoutAnUpdate) {
   EXPECT_EQ(early.oldest_wait, std::chrono::minutes{14});
   EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::minutes{119}).stuck_targets, 0U);
   EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::hours{2}).stuck_targets, 1U);
+}
+
+TEST(TargetGauges, AnOverdueMigrationRequiresActionWithoutAnUpdate) {
+  engine::TargetState state;
+  state.record.target = TargetName{"orders"};
+  state.record.epoch = "epoch";
+  const Step drop{StepId{"0003"}, Direction::kUp, Stage::kPostDeploy, std::string(64, 'a'), true};
+  round::Join vote;
+  vote.request = {IncarnationId{"process"}, 1};
+  vote.fresh_round = RoundId{"r1"};
+  vote.party = PartyName{"eu"};
+  vote.release = ReleaseName{"v42"};
+  vote.plan = Plan{state.record.target, PlanStage::kPostDeploy, false, OnApplierLost::kStop, {drop}};
+  vote.manifest = round::manifest_of(*vote.plan);
+  vote.quorum = round::Quorum{2, {}};
+  vote.vote_for = std::chrono::days{30};
+  const round::Command command = vote;
+  state.record = round::step(state.record, std::span(&command, 1), kGaugesStart, round::Settings{}).record;
+  TargetGauges gauges;
+  gauges.see(state);
+  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::days{2}).targets_requiring_action, 0U);
+  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::days{4}).targets_requiring_action, 1U);
+}
+
+TEST(TargetGauges, AFrozenTargetRequiresAction) {
+  engine::TargetState state;
+  state.frozen = true;
+  TargetGauges gauges;
+  gauges.see(state);
+  EXPECT_EQ(gauges.totals(kGaugesStart).targets_requiring_action, 1U);
 }
 
 TEST(TargetGauges, APauseIsNotAWait) {

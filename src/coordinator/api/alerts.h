@@ -45,6 +45,8 @@ struct Alert {
   [[nodiscard]] bool is_stuck() const {
     return kind == Kind::kNoApplier || kind == Kind::kConflict || kind == Kind::kVotesExpired;
   }
+  // From `from` on, such an alert turns a waiting target red.
+  [[nodiscard]] bool is_stalled() const { return kind == Kind::kOverdue || kind == Kind::kVotesExpired; }
 };
 
 // kWaiting, kNoApplier and kConflict are reported after `delay`; but unless that is below the default, a schedule first

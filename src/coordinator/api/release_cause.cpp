@@ -84,8 +84,7 @@ Cause with_misnamed_images(const round::Record& record, Cause cause) {
 Cause with_overdue(const round::Record& record, Cause cause) {
   if (cause.attention != Attention::kWaits || record.ballots.empty() || record.gate.paused) return cause;
   for (const Alert& alert : alerts_of(record, kDefaultPatience)) {
-    const bool is_stalled = alert.kind == Alert::Kind::kOverdue || alert.kind == Alert::Kind::kVotesExpired;
-    if (!is_stalled || alert.from > record.now) continue;
+    if (!alert.is_stalled() || alert.from > record.now) continue;
     cause.attention = Attention::kNeedsSomebody;
     cause.label = "Overdue";
     Cause overdue = explain(record, alert);
