@@ -1,5 +1,6 @@
 """A list costs a few round trips to a shared store, however many records it has."""
 
+import time
 import unittest
 from contextlib import closing
 
@@ -10,6 +11,7 @@ from ..support.relay import Relay
 from ..support.site import syzygy
 
 TARGETS = 150  # more than one batch
+PROBE_SECONDS = 3  # within which doctor expects a daemon to answer
 
 
 class DistantStore(unittest.TestCase):
@@ -30,6 +32,17 @@ class DistantStore(unittest.TestCase):
                 requests = sum(chunk.is_request for chunk in chunks)
                 self.assertEqual([line.split()[0] for line in listed.out.splitlines() if line.startswith("target-")], names)
                 self.assertLess(requests, TARGETS / 3)  # the daemon also polls meanwhile
+
+    def test_doctor_does_not_take_a_slow_list_for_a_dead_daemon(self):
+        def delay_whole_lists(chunk):
+            if b"target-0" in chunk.data and b"target-2" in chunk.data:
+                time.sleep(PROBE_SECONDS + 0.5)
+
+        with closing(Daemon()) as daemon, closing(Relay(int(daemon.grpc.rpartition(":")[2]), observer=delay_whole_lists)) as relay:
+            for number in range(3):
+                join_alone(daemon.url, f"target-{number}")
+            said = syzygy("doctor", "--daemon", f"127.0.0.1:{relay.port}").out
+        self.assertIn("target target-2: Waiting for 2 more regions", said)
 
     def test_a_starting_daemon_finds_the_format_without_asking_for_each_target(self):
         chunks = []

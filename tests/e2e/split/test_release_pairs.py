@@ -226,6 +226,7 @@ ALTER TABLE users DROP COLUMN plan;"""
                 if outcome not in ("ships", "psql fails"):
                     print(f"{pair}: {outcome}", file=sys.stderr)
         print(dict(outcomes), file=sys.stderr)
+        self.assertIn("ships", outcomes)
 
 
 if __name__ == "__main__":
