@@ -169,7 +169,9 @@ class ReplacedKeyTest(DeveloperCase):
             self.models(Ticket=[f"{A}; {parent} = ForeignKey('teams.{parent}', CASCADE, null=True)" + unique(f"fields=['a', '{parent}']")])
             said = self.manage("makemigrations", "shop", "teams", answers="2\n" * 9)
             self.manage("migrate", "--ignore-gate")
-        self.assertIn("shop.ticket loses a unique key before it gets the new one", said)
+        # Newer versions of Django put both operations into one migration, which needs no warning.
+        [removal] = [text for name, text in self.files().items() if name.endswith(".py") and "RemoveConstraint" in text]
+        self.assertEqual("shop.ticket loses a unique key before it gets the new one" in said, "AddConstraint" not in removal, said)
         self.manage("makemigrations", "--check")
 
 
