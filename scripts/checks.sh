@@ -151,16 +151,20 @@ build_released_client() {
   export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
 }
 
+# Builds the client of the last release, unless SYZYGY_RELEASED names a program.
+use_last_release() {
+  local commit
+  [ -z "${SYZYGY_RELEASED:-}" ] || return 0
+  commit=$(sed -n 's/^released = "\(.*\)"/\1/p' tests/answers/explained.toml)
+  install_packages build unit
+  build_released "$commit"
+  export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
+}
+
 # With SYZYGY and SYZYGY_RELEASED, it compiles nothing. SYZYGY_ANSWERS holds further arguments of tests/answers.
 check_answers() {
-  local commit
   prepare_corpus
-  if [ -z "${SYZYGY_RELEASED:-}" ]; then
-    commit=$(sed -n 's/^released = "\(.*\)"/\1/p' tests/answers/explained.toml)
-    install_packages build unit
-    build_released "$commit"
-    export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
-  fi
+  use_last_release
   # shellcheck disable=SC2086
   in_venv -m tests.answers --jobs "$jobs" ${SYZYGY_ANSWERS:-${sample:+golden}}
 }
@@ -326,6 +330,7 @@ check_formats() {
 check_capture() {
   install_packages rails
   prepare_programs
+  [ -n "$sample" ] || use_last_release
   SYZYGY_CAPTURE_TOOLS=${SYZYGY_CAPTURE_TOOLS:-all} in_venv -m unittest -v tests.e2e.capture.test_oracle tests.e2e.capture.test_alembic \
     tests.e2e.capture.hold tests.e2e.rails.test_project
 }
