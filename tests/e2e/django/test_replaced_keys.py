@@ -143,6 +143,17 @@ class ReplacedKeyTest(DeveloperCase):
         _, written = self.generate(f"{A}; {C}" + named("new", "fields=['a', 'c']"), "y\n")
         self.assertEqual(written, [["pre_deploy", "RenameField"], ["post_deploy", "AddConstraint"], ["RemoveConstraint"]])
 
+    def test_the_key_of_a_relation_is_replaced_while_its_target_is_renamed(self):
+        self.models(Team=[A], Ticket=[f"{A}; team = OneToOneField('Team', CASCADE)"])
+        self.manage("makemigrations")
+        self.models(
+            Group=[A, "class Meta: db_table = 'shop_team'"],
+            Ticket=[f"{A}; team = ForeignKey('Group', CASCADE)" + unique("fields=['team', 'a']")],
+        )
+        self.manage("makemigrations", answers="y\n" + "2\n" * 3)
+        self.manage("migrate")
+        self.manage("makemigrations", "--check")
+
     def test_a_key_moves_between_a_field_and_unique_together(self):
         """A new database runs the operations as written. Django gives both keys one name, and drops both with unique=True."""
         alone = "a = IntegerField(default=1, unique=True)"

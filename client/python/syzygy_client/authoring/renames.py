@@ -1,4 +1,4 @@
-"""Corrects the order in which Django's autodetector puts the renaming of a model."""
+"""Corrects how Django's autodetector orders the renaming of a model, and where it still uses the old name."""
 
 import copy
 from typing import Any, Dict, List, Tuple
@@ -6,6 +6,17 @@ from typing import Any, Dict, List, Tuple
 from django.db import migrations
 
 Changes = Dict[str, List[Any]]  # new migrations by app, in order
+
+
+def use_new_model_names(changes: Changes) -> None:
+    """The AlterField that Django writes for a relation to a renamed model has the old name, and could not be applied."""
+    operations = [(app, one) for app, detected in changes.items() for migration in detected for one in migration.operations]
+    renamed = {
+        f"{app}.{one.old_name_lower}": f"{app}.{one.new_name_lower}" for app, one in operations if type(one) is migrations.RenameModel
+    }
+    for _, one in operations:
+        if type(one) is migrations.AlterField and (relation := one.field.remote_field):
+            relation.model = renamed.get(str(relation.model).lower(), relation.model)
 
 
 def renames_first(changes: Changes) -> Changes:

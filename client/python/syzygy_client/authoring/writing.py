@@ -29,7 +29,7 @@ from ..online.steps_file import source_path
 from ..stages import Stage
 from .asking import Interview
 from .halves import AskDefault, Finish, Halves
-from .renames import Changes
+from .renames import Changes, use_new_model_names
 from .replaced_keys import Replacements, add_keys_first
 from .split import Staged, split, state_after
 from .step_drafts import Drafts
@@ -56,6 +56,7 @@ class SplitsMigrations(BaseCommand):
 
     def staged(self, changes: Changes) -> Changes:
         """The migrations to write instead of `changes`. Reports those that cannot ship as they are."""
+        use_new_model_names(changes)
         inference = Inference(MigrationLoader(None, ignore_no_migrations=True), connections[DEFAULT_DB_ALIAS])
         updated = {key[0]: key for app in changes for key in inference.graph.leaf_nodes(app)} if self.update else {}
         before = inference.empty_state()
