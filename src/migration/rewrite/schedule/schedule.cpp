@@ -31,10 +31,26 @@ bool must_precede(const Piece& earlier, const Piece& later) {
   return !why_in_order(earlier.footprint, later.footprint).empty();
 }
 
+bool drops_what_columns_use(const Action& action) {
+  return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
+         drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
+}
+
+// No policy, function or type keeps a key from being dropped. In DROP POLICY; DROP INDEX CONCURRENTLY; DROP TABLE, the
+// policy can therefore wait for the transaction that drops its table.
+bool is_irrelevant_to_keys(const Piece& earlier, const Piece& later) {
+  const auto drops_key = [](const Action& action) {
+    return action.is<op::DropConstraint>() || drops(action, ObjectKind::kIndex);
+  };
+  const auto leaves_keys = [](const Action& action) { return drops_what_columns_use(action) && !action.cascade; };
+  return std::ranges::all_of(later.analysis.actions, drops_key) &&
+         (earlier.opens_until || std::ranges::all_of(earlier.analysis.actions, leaves_keys));
+}
+
 // The schema may not know every dependent, so a removal that can have some follows all earlier removals. A delayed drop
 // must stay next to its replacement, so it holds back only what it is tied to, unless nothing is known of its object.
 bool may_need_removal(const Piece& earlier, const Piece& later) {
-  if (!earlier.removes || !later.follows_removals) return false;
+  if (!earlier.removes || !later.follows_removals || is_irrelevant_to_keys(earlier, later)) return false;
   return !earlier.delayed() ||
          std::ranges::none_of(earlier.touched, [](const auto& entry) { return entry.second.needs; });
 }
@@ -106,10 +122,6 @@ bool removes_name(const Action& action) {
 // The DROP of a table, column or policy does not name the types, sequences and functions that it uses. Piece::removes
 // covers most of this, but the steps of 0.7.0 have only this order.
 bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
-  const auto drops_what_columns_use = [](const Action& action) {
-    return drops(action, ObjectKind::kType) || drops(action, ObjectKind::kDomain) ||
-           drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
-  };
   return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
          (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));
 }
