@@ -730,11 +730,11 @@ void Schema::drop_constraint(const Action& action) {
     alter_column(drop);
   }
   KnownTable& table = touch(action.object);
-  if (const KnownConstraint* defined = table.defined(action.part)) table.constraints.at(defined->name).definition = {};
   const KnownConstraint* known = look_up(table.constraints, action.part);
   if (known == nullptr || known->since != migration_) {
     table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
   }
+  if (const KnownConstraint* defined = table.defined(action.part)) table.constraints.at(defined->name).definition = {};
   // Dropping a constraint that was added USING INDEX drops that index.
   const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, action.object.schema, action.part}) : nullptr;
   if (its != nullptr && its->unique && known->kind != ConstraintKind::kCheck &&

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "migration/schema/table_indexes.h"
+#include "migration/sql/editing/column_substitution.h"
 #include "migration/sql/postgres/conditions.h"
 #include "migration/sql/postgres/postgres_parser.h"
 #include "migration/sql/postgres/tree.h"
@@ -50,7 +51,9 @@ KeyDefinition definition_from_columns(const KnownIndex& key) {
 KeyDefinition definition_of(const KnownIndex& key) {
   using namespace postgres;
   if (!key.body) return definition_from_columns(key);
-  const auto tree = parse_postgres("CREATE INDEX ON t " + *key.body);
+  // Drizzle writes the table's name before each column of a predicate, and the schema keeps definitions without it.
+  const std::string body = without_table_name(key.body, key.table.name).value_or(*key.body);
+  const auto tree = parse_postgres("CREATE INDEX ON t " + body);
   if (!tree || tree->root().empty()) return definition_from_columns(key);
   const JsonValue& index = tree->root().front();
   KeyDefinition definition;
@@ -67,7 +70,7 @@ KeyDefinition definition_of(const KnownIndex& key) {
     } else if (std::string expression = condition_text(child(element, "expr")); !expression.empty()) {
       definition.terms.push_back({std::move(expression), std::move(comparison)});
     } else {  // too long to compare, except with the same text
-      definition.terms.push_back({*key.body, {}});
+      definition.terms.push_back({body, {}});
     }
   }
   if (index.contains("whereClause")) definition.predicate = condition_text(child(index, "whereClause"));

@@ -55,6 +55,17 @@ class ReplacedKeys(StepsTest):
         self.ends(0, project.run(*EARLY))
         self.assertEqual(project.sql("SELECT 'folded'::regclass::text"), [("folded",)])
 
+    def test_a_key_that_the_old_one_implies_is_not_new(self):
+        index = "CREATE UNIQUE INDEX {} ON tags ({}) WHERE tags.codes IS NULL;\n"
+        constraint = "ALTER TABLE tags ADD CONSTRAINT one_tag UNIQUE NULLS NOT DISTINCT (board, label);\n"
+        for base, change in (
+            (index.format("one_tag", "label"), "DROP INDEX one_tag;\n" + index.format("wider", "label, board")),
+            (constraint, "ALTER TABLE tags DROP CONSTRAINT one_tag;\n" + constraint),
+        ):
+            with self.subTest(change):
+                project = self.project(True, m0001_base=TAGS + base, m0002_change=change)
+                self.assertNotIn("new-unique", [finding["rule"] for finding in project.json("lint")["findings"]])
+
     def test_the_first_advice_keeps_both_keys_between_the_stages(self):
         drop, add = "ALTER TABLE tags DROP CONSTRAINT one_tag;\n", "ALTER TABLE tags ADD CONSTRAINT one_tag {};\n"
         index = "CREATE UNIQUE INDEX {} ON tags {};\n"
