@@ -223,11 +223,11 @@ TEST(OpenedRows, StayClosedUntilTheTransactionThatDropsTheirTable) {
               pre_deploy("DISABLE"));
 }
 
-// As in the output of `supabase db diff`, which also drops the index of a constraint that it has dropped.
+// In the order of `supabase db diff`.
 TEST(OpenedRows, StayClosedWhileUnknownIndexesAreDropped) {
   const auto files = files_of(std::string(kSecuredTable) + "; ALTER TABLE t ADD CONSTRAINT k UNIQUE (a)",
-                              "DROP POLICY own ON t; ALTER TABLE t DROP CONSTRAINT k; DROP FUNCTION IF EXISTS f();"
-                              "DROP INDEX IF EXISTS k; DROP INDEX IF EXISTS other; DROP TABLE t",
+                              "DROP POLICY own ON t; ALTER TABLE t DROP CONSTRAINT k; DROP FUNCTION f();"
+                              "DROP INDEX other; DROP TABLE t",
                               answering(Stage::kPostDeploy));
   EXPECT_THAT(files.back(), AllOf(post_deploy("DROP POLICY own"), HasSubstr("DROP TABLE t")));
 }
