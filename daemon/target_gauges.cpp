@@ -16,7 +16,9 @@ void TargetGauges::see(const engine::TargetState& state) {
   seen.epoch = state.epoch;
   seen.revision = record.revision;
   seen.alerts = api::alerts_of(record, api::kDefaultPatience, before);
-  seen.requires_action = api::cause_of(record, state.frozen).attention == api::Attention::kNeedsSomebody;
+  const api::Attention attention = api::cause_of(record, state.frozen).attention;
+  seen.requires_action = attention == api::Attention::kNeedsSomebody;
+  seen.can_stall = api::can_stall(record, attention);
   for (const round::Round& r : record.rounds) {
     if (r.state == round::State::kIndeterminate) seen.indeterminate = true;
     if (round::is_final(r.state)) continue;
@@ -27,7 +29,8 @@ void TargetGauges::see(const engine::TargetState& state) {
   }
   const std::lock_guard lock(mutex_);
   Seen& known = targets_[record.target];
-  if (known.epoch != seen.epoch || known.revision <= seen.revision) known = std::move(seen);
+  // An unreadable record has no revision.
+  if (state.frozen || known.epoch != seen.epoch || known.revision <= seen.revision) known = std::move(seen);
 }
 
 void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
@@ -40,7 +43,7 @@ void TargetGauges::add(const Seen& seen, Instant now, Totals& all) {
   for (const api::Alert& alert : seen.alerts) {
     const Duration age = now - alert.since;
     if (alert.is_stuck() && alert.from <= now) stuck = true;
-    if (alert.is_stalled() && alert.from <= now) requires_action = true;
+    if (seen.can_stall && alert.is_stalled() && alert.from <= now) requires_action = true;
     if (alert.kind == Kind::kFailed) ++all.failed_targets;
     if (alert.kind == Kind::kIncompatible) ++all.incompatible_targets;
     if (alert.kind == Kind::kStoreLost && age < api::kStoreLossLasts) ++all.targets_with_lost_store;

@@ -46,6 +46,7 @@ class TargetGauges {
     std::size_t silent_instances = 0;
     bool indeterminate = false;
     bool requires_action = false;
+    bool can_stall = false;
     std::vector<api::Alert> alerts;
   };
 

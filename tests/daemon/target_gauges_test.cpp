@@ -64,12 +64,19 @@ TEST(TargetGauges, AnOverdueMigrationRequiresActionWithoutAnUpdate) {
   gauges.see(state);
   EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::days{2}).targets_requiring_action, 0U);
   EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::days{4}).targets_requiring_action, 1U);
+
+  state.record.gate.paused = round::Waiver{};
+  gauges.see(state);
+  EXPECT_EQ(gauges.totals(kGaugesStart + std::chrono::days{4}).targets_requiring_action, 0U) << "a pause is not red";
 }
 
 TEST(TargetGauges, AFrozenTargetRequiresAction) {
   engine::TargetState state;
-  state.frozen = true;
+  state.record.revision = Revision{5};
   TargetGauges gauges;
+  gauges.see(state);
+  state.record = {};
+  state.frozen = true;
   gauges.see(state);
   EXPECT_EQ(gauges.totals(kGaugesStart).targets_requiring_action, 1U);
 }

@@ -45,9 +45,14 @@ struct Alert {
   [[nodiscard]] bool is_stuck() const {
     return kind == Kind::kNoApplier || kind == Kind::kConflict || kind == Kind::kVotesExpired;
   }
-  // From `from` on, such an alert turns a waiting target red.
+  // From `from` on, such an alert turns a target red, if can_stall() holds.
   [[nodiscard]] bool is_stalled() const { return kind == Kind::kOverdue || kind == Kind::kVotesExpired; }
 };
+
+// Whether the target waits for something other than the end of a pause.
+inline bool can_stall(const round::Record& record, Attention attention) {
+  return attention == Attention::kWaits && !record.ballots.empty() && !record.gate.paused;
+}
 
 // kWaiting, kNoApplier and kConflict are reported after `delay`; but unless that is below the default, a schedule first
 // gets its turn at what is ready. The record does not say when a target became stuck, so pass the target's previous

@@ -82,7 +82,7 @@ Cause with_misnamed_images(const round::Record& record, Cause cause) {
 
 // A wait that has outlasted its votes, or any ordinary rollout, will not end by itself.
 Cause with_overdue(const round::Record& record, Cause cause) {
-  if (cause.attention != Attention::kWaits || record.ballots.empty() || record.gate.paused) return cause;
+  if (!can_stall(record, cause.attention)) return cause;
   for (const Alert& alert : alerts_of(record, kDefaultPatience)) {
     if (!alert.is_stalled() || alert.from > record.now) continue;
     cause.attention = Attention::kNeedsSomebody;
