@@ -732,7 +732,9 @@ void Schema::drop_constraint(const Action& action) {
   KnownTable& table = touch(action.object);
   const KnownConstraint* known = look_up(table.constraints, action.part);
   if (known == nullptr || known->since != migration_) {
-    table.note_dropped(known != nullptr ? *known : KnownConstraint{.name = action.part}, migration_);
+    KnownConstraint dropped = known != nullptr ? *known : KnownConstraint{.name = action.part};
+    if (dropped.kind == ConstraintKind::kForeignKey) dropped.definition = {};  // only compare_keys() needs one
+    table.note_dropped(std::move(dropped), migration_);
   }
   if (const KnownConstraint* defined = table.defined(action.part)) table.constraints.at(defined->name).definition = {};
   // Dropping a constraint that was added USING INDEX drops that index.
