@@ -221,7 +221,8 @@ class Branches(RailsTest):
         question = diagnostics_in(self.split(code=65).out)[0]
         self.ends(0, self.split(*split_arguments(question.fixes[0])), "runs in batches")
         [file] = self.app.files("*_marked.sql")
-        file.write_text(file.read_text().replace("UPDATE accounts", "-- syzygy:stage pre_deploy\n-- syzygy:backfill\nUPDATE accounts"))
+        markers = "-- syzygy:stage pre_deploy\n-- syzygy:ignore-file missed-writes because no release writes fax\n-- syzygy:backfill\n"
+        file.write_text(file.read_text().replace("UPDATE accounts", markers + "UPDATE accounts"))
         self.ends(0, self.app.syzygy("check"))
         self.capture(self.app, "--check")
         self.migrate("--pre-deploy")
