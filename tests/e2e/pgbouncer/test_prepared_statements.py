@@ -44,6 +44,7 @@ class PreparedStatementsTest(SplitFilesTest):
 
     def release(self, change, *options):
         """Returns what `split` says."""
+        self.let_owner_skip_triggers()
         self.project.write(m0001_base=SHOP)
         self.migrate()
         self.project.write(m0002_change=change)
