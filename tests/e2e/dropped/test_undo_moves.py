@@ -11,7 +11,7 @@ from ..support.processes import Process, wait_until
 from .case import POST, REFUSED
 from .undo import AS_RELEASED, DAY, HOUR, RETENTION, UndoTest
 
-GUESTS = 300  # more than one batch
+GUESTS = 300  # more than one chunk of a batch
 TABLES = f"""DROP TABLE IF EXISTS guests, badges, cards, changed_rows;
 CREATE TABLE guests (id int PRIMARY KEY, prefs jsonb, phone text, n int DEFAULT 1);
 CREATE TABLE badges (guest int PRIMARY KEY REFERENCES guests, phone text, is_known boolean);
@@ -125,6 +125,14 @@ class MovesTest(UndoTest):
         self.sql(TABLES + preparation)
         self.migrate(POST + migration)
         return f"{self.applied:04}"
+
+    def restore_some_rows_of(self, table):
+        """Kills a restore after its first batch. A batch is limited by time, so a slow constraint stands for a large table."""
+        before = self.rows(table)
+        self.sql(f"ALTER TABLE {table} ADD CONSTRAINT slow CHECK (pg_sleep(0.001) IS NOT NULL) NOT VALID")
+        self.restore("0002", code=-signal.SIGKILL, SYZYGY_KILL_AT="restore.advanced")
+        self.sql(f"ALTER TABLE {table} DROP CONSTRAINT slow")
+        self.assertIn(sum(row not in before for row in self.rows(table)), range(1, GUESTS))
 
     @contextmanager
     def frozen_restore(self, point, *flags):
@@ -263,7 +271,7 @@ class Surprises(MovesTest):
 
     def test_a_write_after_a_kill(self):
         self.release(TABLES, COPY + CLEAR)
-        self.restore("0002", code=-signal.SIGKILL, SYZYGY_KILL_AT="restore.advanced")
+        self.restore_some_rows_of("guests")
         self.assertEqual(self.sql("SELECT count(phone) FROM badges"), [(GUESTS,)])
         self.sql("UPDATE guests SET prefs = '{}' WHERE NOT prefs ? 'tel'")
         self.age_copies(DAY)
@@ -303,7 +311,7 @@ class Retention(MovesTest):
 
     def test_a_refusal_that_ends_an_interrupted_run(self):
         self.release(TABLES, COPY)
-        self.restore("0002", code=-signal.SIGKILL, SYZYGY_KILL_AT="restore.advanced")
+        self.restore_some_rows_of("badges")
         self.age_copies(RETENTION)
         self.sql("CREATE TRIGGER later BEFORE UPDATE ON badges FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()")
         self.restore("0002", code=REFUSED, said=["later"])
