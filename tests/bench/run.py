@@ -65,7 +65,7 @@ PAGE = (
     *("history commands", "branch indexes", "branch renames", "lint", "drift"),
     *("new database", "new database without fsync"),
     "tenants",
-    *("barrier 100", "joins"),
+    *("barrier 100", "joins", "distant status"),
 )
 
 
