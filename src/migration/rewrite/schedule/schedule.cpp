@@ -36,19 +36,22 @@ bool drops_what_columns_use(const Action& action) {
          drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
 }
 
-// No policy, function or type keeps an index from being dropped. In DROP POLICY; DROP INDEX CONCURRENTLY; DROP TABLE,
-// the policy can therefore wait for the transaction that drops its table.
-bool is_irrelevant_to_indexes(const Piece& earlier, const Piece& later) {
-  const auto drops_index = [](const Action& action) { return drops(action, ObjectKind::kIndex); };
-  const auto leaves_indexes = [](const Action& action) { return drops_what_columns_use(action) && !action.cascade; };
-  return std::ranges::all_of(later.analysis.actions, drops_index) &&
-         (earlier.opens_until || std::ranges::all_of(earlier.analysis.actions, leaves_indexes));
+// No function or type keeps a key from being dropped, and a policy only if it groups by that key, which is not tracked.
+// In DROP POLICY; DROP INDEX CONCURRENTLY; DROP TABLE, the policy can therefore wait for the transaction that drops
+// its table.
+bool is_irrelevant_to_keys(const Piece& earlier, const Piece& later) {
+  const auto drops_key = [](const Action& action) {
+    return action.is<op::DropConstraint>() || drops(action, ObjectKind::kIndex);
+  };
+  const auto leaves_keys = [](const Action& action) { return drops_what_columns_use(action) && !action.cascade; };
+  return std::ranges::all_of(later.analysis.actions, drops_key) &&
+         (earlier.opens_until || std::ranges::all_of(earlier.analysis.actions, leaves_keys));
 }
 
 // The schema may not know every dependent, so a removal that can have some follows all earlier removals. A delayed drop
 // must stay next to its replacement, so it holds back only what it is tied to, unless nothing is known of its object.
 bool may_need_removal(const Piece& earlier, const Piece& later) {
-  if (!earlier.removes || !later.follows_removals || is_irrelevant_to_indexes(earlier, later)) return false;
+  if (!earlier.removes || !later.follows_removals || is_irrelevant_to_keys(earlier, later)) return false;
   return !earlier.delayed() ||
          std::ranges::none_of(earlier.touched, [](const auto& entry) { return entry.second.needs; });
 }
