@@ -232,11 +232,34 @@ TEST(OpenedRows, StayClosedWhileUnknownIndexesAreDropped) {
   EXPECT_THAT(files.back(), AllOf(post_deploy("DROP POLICY own"), HasSubstr("DROP TABLE t")));
 }
 
+TEST(OpenedRows, StayClosedWhileConstraintsAreDropped) {
+  for (const std::string drops : {"ALTER TABLE t DROP CONSTRAINT t_pkey; DROP INDEX IF EXISTS t_pkey",
+                                  "ALTER TABLE t DROP CONSTRAINT unknown; DROP INDEX k"}) {
+    const auto files =
+        files_of(std::string(kSecuredTable) + "; ALTER TABLE t ADD PRIMARY KEY (a); CREATE UNIQUE INDEX k ON t (a)",
+                 "DROP POLICY own ON t;" + drops + "; DROP TABLE t", answering(Stage::kPostDeploy));
+    EXPECT_THAT(files, Not(Contains(HasSubstr("no migration has created")))) << drops;
+    EXPECT_THAT(files.back(), AllOf(post_deploy("DROP POLICY own"), HasSubstr("DROP TABLE t"))) << drops;
+  }
+}
+
 TEST(OpenedRows, AreRefusedIfTheStatementCannotWait) {
   EXPECT_THAT(files_of(kSecuredTable, "GRANT DELETE ON t, u TO app; DROP TABLE t"), refusal("could open the rows"));
   EXPECT_THAT(files_of(kSecuredTable, "ALTER TABLE t NO FORCE ROW LEVEL SECURITY; INSERT INTO u TABLE t; DROP TABLE t",
                        answering(Stage::kPreDeploy)),
               refusal("would not see every row"));
+}
+
+TEST(AbsentDrops, DoNotIncludeTheIndexOfAKey) {
+  SplitOptions options;
+  options.answers[2].stage = Stage::kPostDeploy;
+  const auto files = files_of("CREATE TABLE t (id int PRIMARY KEY, a int CONSTRAINT k UNIQUE)",
+                              "DROP TABLE IF EXISTS n; CREATE TABLE n (id int);\n"
+                              "ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k;"
+                              "ALTER TABLE t DROP CONSTRAINT t_pkey; DROP INDEX IF EXISTS t_pkey",
+                              options);
+  EXPECT_THAT(files, Contains(HasSubstr("COMMENT ON TABLE n")));
+  EXPECT_THAT(files, Not(Contains(HasSubstr("COMMENT ON INDEX"))));
 }
 
 TEST(RoutinesWithANewName, FollowTheFilledCopy) {
