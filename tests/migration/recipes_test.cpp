@@ -250,7 +250,7 @@ TEST(OpenedRows, AreRefusedIfTheStatementCannotWait) {
               refusal("would not see every row"));
 }
 
-TEST(AbsentDrops, DoNotIncludeTheIndexOfAKey) {
+TEST(IndexesOfDroppedKeys, AreNotTakenForAbsent) {
   SplitOptions options;
   options.answers[2].stage = Stage::kPostDeploy;
   const auto files = files_of("CREATE TABLE t (id int PRIMARY KEY, a int CONSTRAINT k UNIQUE)",
@@ -260,6 +260,22 @@ TEST(AbsentDrops, DoNotIncludeTheIndexOfAKey) {
                               options);
   EXPECT_THAT(files, Contains(HasSubstr("COMMENT ON TABLE n")));
   EXPECT_THAT(files, Not(Contains(HasSubstr("COMMENT ON INDEX"))));
+}
+
+TEST(IndexesOfDroppedKeys, AreDroppedOnlyIfTheNameIsInUseAgain) {
+  const std::string table = "CREATE TABLE t (id int PRIMARY KEY, a int CONSTRAINT k UNIQUE, b int)";
+  const auto drops_index = Contains(HasSubstr("DROP INDEX CONCURRENTLY IF EXISTS k;"));
+  const auto replaced = files_of(
+      table, "ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k; ALTER TABLE t ADD CONSTRAINT k UNIQUE (a, b)",
+      answering(Stage::kPostDeploy));
+  EXPECT_THAT(replaced, AllOf(Not(drops_index), Contains(AllOf(HasSubstr("DROP CONSTRAINT k"), HasSubstr("USING")))));
+  EXPECT_THAT(files_of(table + "; CREATE INDEX i ON t (b)",
+                       "ALTER TABLE t DROP CONSTRAINT k; ALTER INDEX i RENAME TO k; DROP INDEX IF EXISTS k",
+                       answering(Stage::kPostDeploy)),
+              drops_index);
+  EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k CHECK (a > 0)); CREATE INDEX k ON t (a)",
+                       "ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k", answering(Stage::kPostDeploy)),
+              drops_index);
 }
 
 TEST(RoutinesWithANewName, FollowTheFilledCopy) {

@@ -30,7 +30,7 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   # What any phase may ask the author, and the answers
   questions/fill_answers.cpp questions/further_questions.cpp questions/split_verdict.cpp questions/stage_answers.cpp
   # The plain spelling of a framework's statements
-  choose/column_defaults.cpp choose/spelling.cpp patterns/null_defaults.cpp patterns/subcommands.cpp patterns/temporary_defaults.cpp
+  choose/column_defaults.cpp choose/spelling.cpp patterns/key_index_drops.cpp patterns/null_defaults.cpp patterns/subcommands.cpp patterns/temporary_defaults.cpp
   # The keys that new code needs, or needs to be gone
   choose/early_key_drops.cpp choose/new_column_keys.cpp choose/stricter_keys.cpp pieces/default_keys.cpp
   sql/column_guard.cpp)

@@ -7,9 +7,9 @@
 
 namespace syzygy::migration {
 
-extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kReleasedNoOps, kGuardedBlocks,
-    kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes, kPostponedRenames,
-    kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
+extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kKeyIndexDrops, kReleasedNoOps,
+    kGuardedBlocks, kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes,
+    kPostponedRenames, kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
 
 // These run first, and write what frameworks spell in different ways in one way. See choose/spelling.h.
 inline constexpr std::array kSpellings = {
@@ -17,6 +17,7 @@ inline constexpr std::array kSpellings = {
     &kNullDefaults,       // ADD COLUMN ... DEFAULT NULL
     &kNoOps,              // a column's type, default or nullability, restated
     &kTemporaryDefaults,  // changed above the UPDATE that fills the column
+    &kKeyIndexDrops,      // DROP INDEX IF EXISTS after the drop of its key
 };
 
 inline constexpr std::array kPatterns = {

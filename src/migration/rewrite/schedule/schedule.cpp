@@ -36,9 +36,9 @@ bool drops_what_columns_use(const Action& action) {
          drops(action, ObjectKind::kSequence) || drops(action, ObjectKind::kFunction);
 }
 
-// No function or type keeps a key from being dropped, and a policy only if it groups by that key, which is not tracked.
-// In DROP POLICY; DROP INDEX CONCURRENTLY; DROP TABLE, the policy can therefore wait for the transaction that drops
-// its table.
+// No function or type keeps a key from being dropped. A policy depends on a primary key only if it groups by that key,
+// which is not tracked. In DROP POLICY; DROP INDEX CONCURRENTLY; DROP TABLE, the policy can therefore wait for the
+// transaction that drops its table.
 bool is_irrelevant_to_keys(const Piece& earlier, const Piece& later) {
   const auto drops_key = [](const Action& action) {
     return action.is<op::DropConstraint>() || drops(action, ObjectKind::kIndex);
