@@ -21,23 +21,30 @@ bool drops_key(const Action& action, const Schema& before) {
   return dropped && dropped->is_constraint && dropped->is_unique();
 }
 
+// The history does not list the index of a key, so a search path of several schemas leaves its name unqualified.
+bool has_gone_with(const Action& key_drop, const ObjectName& index, const Schema& now) {
+  const ObjectName owned{ObjectKind::kIndex, key_drop.object.schema, key_drop.part};
+  const bool is_named = index.schema.empty() ? index.name == owned.name : same_object(index, owned);
+  return is_named && !now.exists(index) && !now.exists(owned) && !now.dependent(key_drop.object, owned.name);
+}
+
 Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
   if (!any_action(statements, drops_index_if_exists)) return false;
   Schema schema = draft.schema;
-  std::map<std::string, ObjectName> tables;  // of the dropped keys, by key_of() their indexes
+  std::multimap<std::string, const Action*> key_drops;  // by the key's name
   const auto does_nothing = [&](const Action& action) {
-    const auto table = tables.find(key_of(action.object));
-    if (!drops_index_if_exists(action) || table == tables.end()) return false;
-    return !schema.exists(action.object) && !schema.dependent(table->second, action.object.name);
+    const auto [first, last] = key_drops.equal_range(action.object.name);
+    return drops_index_if_exists(action) && std::any_of(first, last, [&](const auto& entry) {
+             return has_gone_with(*entry.second, action.object, schema);
+           });
   };
   std::vector<Restated> kept;
   for (const Restated& statement : statements) {
     const Analysis& analysis = statement.analysis;
     for (const Action& action : analysis.actions) {
-      if (drops_key(action, schema))
-        tables.insert_or_assign(key_of({ObjectKind::kIndex, action.object.schema, action.part}), action.object);
+      if (drops_key(action, schema)) key_drops.emplace(action.part, &action);
     }
-    if (analysis.is_block) tables.clear();  // its code may give the name to another index
+    if (analysis.is_block) key_drops.clear();  // its code may give the name to another index
     if (!std::ranges::all_of(analysis.actions, does_nothing)) kept.push_back(statement);
     schema.apply(analysis);
   }

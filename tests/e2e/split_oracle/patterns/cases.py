@@ -8,6 +8,7 @@ CREATE TABLE kinds (id int PRIMARY KEY);
 CREATE TABLE users (id int PRIMARY KEY, tenant int NOT NULL DEFAULT 1, code text NOT NULL, fax {type}, pager {type}, UNIQUE (tenant, id));
 CREATE UNIQUE INDEX users_code ON users (code);
 CREATE TABLE jobs (id int PRIMARY KEY, name text NOT NULL CONSTRAINT jobs_name UNIQUE, tag text, note text, edits int DEFAULT 0);
+CREATE TABLE labels (id int PRIMARY KEY, name text CONSTRAINT labels_name UNIQUE);
 CREATE INDEX jobs_note ON jobs (note);
 CREATE UNIQUE INDEX jobs_tag ON jobs (tag) WHERE tag IS NOT NULL;
 CREATE FUNCTION count_edit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.edits := OLD.edits + 1; RETURN NEW; END';
@@ -29,6 +30,10 @@ EDITS = {
     "plain index": Edit("DROP INDEX jobs_note; CREATE INDEX jobs_note ON jobs (note, id);"),
     "index to constraint": Edit("DROP INDEX users_code; ALTER TABLE users ADD CONSTRAINT users_code UNIQUE (code);"),
     "constraint to index": Edit("ALTER TABLE jobs DROP CONSTRAINT jobs_name; CREATE UNIQUE INDEX jobs_name ON jobs (name) INCLUDE (id);"),
+    "index of a dropped key": Edit(
+        "ALTER TABLE labels DROP CONSTRAINT labels_name; DROP INDEX IF EXISTS labels_name; CREATE UNIQUE INDEX labels_name ON labels (name);",
+        "INSERT INTO labels VALUES ({n}, 'a') ON CONFLICT (name) DO UPDATE SET name = 'a' RETURNING true",
+    ),
     "equivalent key": Edit(
         "DROP INDEX jobs_tag; CREATE UNIQUE INDEX jobs_tag ON jobs (tag);",
         "INSERT INTO jobs (id, name, tag) VALUES ({n}, 'job {n}', 'new') ON CONFLICT (tag) DO UPDATE SET note = '' RETURNING true",
