@@ -6,13 +6,12 @@
 #include <utility>
 
 #include "migration/rewrite/patterns/patterns.h"
+#include "migration/rules/common/messages.h"
 
 namespace syzygy::migration {
 namespace {
 
-bool drops_index_if_exists(const Action& action) {
-  return action.if_exists && action.is<op::Drop>() && action.object.kind == ObjectKind::kIndex;
-}
+bool drops_index_if_exists(const Action& action) { return action.if_exists && drops(action, ObjectKind::kIndex); }
 
 // `before` is the schema before the action's statement.
 bool drops_key(const Action& action, const Schema& before) {
