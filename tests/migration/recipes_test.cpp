@@ -278,6 +278,49 @@ TEST(IndexesOfDroppedKeys, AreDroppedOnlyIfTheNameIsInUseAgain) {
               drops_index);
 }
 
+TEST(IndexesOfDroppedKeys, AreNotTakenForAbsentAfterTheirColumnIsDropped) {
+  const auto files = files_of("CREATE TABLE t (id int PRIMARY KEY, a int CONSTRAINT k UNIQUE)",
+                              "ALTER TABLE t DROP COLUMN a; DROP INDEX IF EXISTS k; DROP TABLE IF EXISTS n; "
+                              "CREATE TABLE n (x int)",
+                              answering(Stage::kPostDeploy));
+  EXPECT_THAT(files, AllOf(Contains(HasSubstr("DROP COLUMN a")), Not(Contains(HasSubstr("COMMENT ON INDEX")))));
+}
+
+TEST(IndexesOfDroppedKeys, AreNotThoseOfAnotherSchema) {
+  EXPECT_THAT(files_of("CREATE TABLE u (c int); CREATE SCHEMA a; CREATE TABLE a.t (x int CONSTRAINT k UNIQUE); "
+                       "DO $$ BEGIN EXECUTE format('CREATE INDEX %I ON u (c)', 'k'); END $$",
+                       "ALTER TABLE a.t DROP CONSTRAINT k; DROP INDEX IF EXISTS k; CREATE INDEX z ON u (c)",
+                       answering(Stage::kPostDeploy)),
+              Contains(HasSubstr("DROP INDEX CONCURRENTLY IF EXISTS k;")));
+}
+
+TEST(IndexesOfDroppedKeys, AreLeftOutOfAList) {
+  EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE, b int); CREATE INDEX i ON t (b)",
+                       "ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k, i", answering(Stage::kPostDeploy)),
+              AllOf(Contains(HasSubstr("IF EXISTS i;")), Not(Contains(HasSubstr("IF EXISTS k")))));
+}
+
+TEST(IndexesOfDroppedKeys, AreDroppedAfterCodeThatMayHaveReusedTheName) {
+  const auto files_with = [](const std::string& code) {
+    return files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE, b int)",
+                    "ALTER TABLE t DROP CONSTRAINT k; DO $$ BEGIN " + code +
+                        "; END $$; DROP INDEX IF EXISTS k; "
+                        "DROP INDEX IF EXISTS other",
+                    answering(Stage::kPostDeploy));
+  };
+  const auto drops_index = Contains(HasSubstr("IF EXISTS k;"));
+  EXPECT_THAT(files_with("EXECUTE format('CREATE INDEX %I ON t (b)', 'k')"), drops_index);
+  EXPECT_THAT(files_with("CREATE TYPE mood AS ENUM ('a')"), AllOf(Not(drops_index), Contains(HasSubstr("mood"))));
+}
+
+TEST(IndexesOfDroppedKeys, AreDroppedIfABlockMayHaveKeptTheKey) {
+  EXPECT_THAT(
+      files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE)",
+               "DO $$ BEGIN IF false THEN ALTER TABLE t DROP CONSTRAINT k; END IF; END $$; DROP INDEX IF EXISTS k",
+               answering(Stage::kPostDeploy)),
+      Contains(HasSubstr("IF EXISTS k;")));
+}
+
 TEST(RoutinesWithANewName, FollowTheFilledCopy) {
   const std::string before =
       "CREATE TABLE t (a int); CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT a FROM t'";

@@ -105,6 +105,13 @@ std::vector<Dependent> Schema::dependents_of(const ObjectName& name, const std::
   return found;
 }
 
+bool Schema::is_index_of_key(const ObjectName& index) const {
+  const auto key = key_tables_.find(key_of(index));
+  if (index.kind != ObjectKind::kIndex || key == nullptr) return false;
+  const auto table = tables_.find(key->second);
+  return table != nullptr && table->second.defined(index.name) != nullptr;
+}
+
 std::optional<Dependent> Schema::dependent(const ObjectName& name, const std::string& called) const {
   const KnownTable* table = find_table(name);
   if (table == nullptr) return std::nullopt;

@@ -92,6 +92,8 @@ class Schema {
   // creation. Like dependent(), it omits EXCLUDE constraints.
   [[nodiscard]] std::vector<Dependent> dependents_of(const ObjectName& table, const std::string& column) const;
   [[nodiscard]] std::optional<Dependent> dependent(const ObjectName& table, const std::string& name) const;
+  // Whether it is the index of a primary key or unique constraint, which index() and exists() do not know.
+  [[nodiscard]] bool is_index_of_key(const ObjectName& index) const;
   // The index of ADD CONSTRAINT ... USING INDEX; nullptr for other actions, or if it is not known.
   [[nodiscard]] const KnownIndex* index_taken_by(const Action& action) const;
   // An index of that name that was dropped with its table or column.

@@ -17,7 +17,7 @@ bool is_conditional_drop(const Action& action) {
 
 bool is_in_history(const Schema& schema, const Action& drop) {
   if (drop.is<op::DropColumn>()) return schema.column(drop.object, drop.part) != nullptr;
-  if (drop.is<op::Drop>()) return schema.exists(drop.object);
+  if (drop.is<op::Drop>()) return schema.exists(drop.object) || schema.is_index_of_key(drop.object);
   return schema.constraint(drop.object, drop.part) != nullptr || schema.dependent(drop.object, drop.part);
 }
 

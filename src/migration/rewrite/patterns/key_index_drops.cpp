@@ -1,5 +1,6 @@
 // Removes DROP INDEX IF EXISTS k after DROP CONSTRAINT k, as `supabase db diff` writes them. The index has gone with
-// its key, so the statement does nothing in its place. Anywhere else it would fail, or drop the key's replacement.
+// its key, so the drop does nothing in its place. The steps may move it to where the key or its replacement exists,
+// and it would fail there, or drop the replacement.
 #include <algorithm>
 #include <map>
 #include <string>
@@ -20,36 +21,40 @@ bool drops_key(const Action& action, const Schema& before) {
   return dropped && dropped->is_constraint && dropped->is_unique();
 }
 
-// The history does not list the index of a key, so a search path of several schemas leaves its name unqualified.
-bool has_gone_with(const Action& key_drop, const ObjectName& index, const Schema& now) {
-  const ObjectName owned{ObjectKind::kIndex, key_drop.object.schema, key_drop.part};
-  const bool is_named = index.schema.empty() ? index.name == owned.name : same_object(index, owned);
-  return is_named && !now.exists(index) && !now.exists(owned) && !now.dependent(key_drop.object, owned.name);
+// Whether the schema may be wrong about the indexes afterwards: the code is not read, or a DO block may skip it.
+bool obscures_indexes(const Action& action, const Analysis& statement) {
+  return action.is<op::Opaque, op::Unknown>() || (statement.is_block && is_relation(action.object.kind));
 }
 
 Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
   if (!any_action(statements, drops_index_if_exists)) return false;
   Schema schema = draft.schema;
-  std::multimap<std::string, const Action*> key_drops;  // by the key's name
+  std::map<std::string, ObjectName> tables;  // of the dropped keys, by key_of() their indexes
   const auto does_nothing = [&](const Action& action) {
-    const auto [first, last] = key_drops.equal_range(action.object.name);
-    return drops_index_if_exists(action) && std::any_of(first, last, [&](const auto& entry) {
-             return has_gone_with(*entry.second, action.object, schema);
-           });
+    const auto table = tables.find(key_of(action.object));
+    if (!drops_index_if_exists(action) || table == tables.end()) return false;
+    return !schema.exists(action.object) && !schema.dependent(table->second, action.object.name);
   };
   std::vector<Restated> kept;
+  bool changed = false;
   for (const Restated& statement : statements) {
-    const Analysis& analysis = statement.analysis;
-    for (const Action& action : analysis.actions) {
-      if (drops_key(action, schema)) key_drops.emplace(action.part, &action);
+    if (!statement.analysis.is_block && any_action({&statement, 1}, does_nothing)) {
+      changed = true;
+      for (Restated& part : divided(draft, statement)) {
+        if (!any_action({&part, 1}, does_nothing)) kept.push_back(std::move(part));
+      }
+    } else {
+      kept.push_back(statement);
     }
-    if (analysis.is_block) key_drops.clear();  // its code may give the name to another index
-    if (!std::ranges::all_of(analysis.actions, does_nothing)) kept.push_back(statement);
-    schema.apply(analysis);
+    for (const Action& action : statement.analysis.actions) {
+      if (drops_key(action, schema))
+        tables.insert_or_assign(key_of({ObjectKind::kIndex, action.object.schema, action.part}), action.object);
+      if (obscures_indexes(action, statement.analysis)) tables.clear();
+    }
+    schema.apply(statement.analysis);
   }
-  if (kept.size() == statements.size()) return false;
   statements = std::move(kept);
-  return true;
+  return changed;
 }
 
 }  // namespace
