@@ -286,6 +286,13 @@ TEST(IndexesOfDroppedKeys, AreNotTakenForAbsentAfterTheirColumnIsDropped) {
   EXPECT_THAT(files, AllOf(Contains(HasSubstr("DROP COLUMN a")), Not(Contains(HasSubstr("COMMENT ON INDEX")))));
 }
 
+TEST(IndexesOfDroppedKeys, AreAbsentIfACheckHasTakenTheName) {
+  EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE); ALTER TABLE t DROP CONSTRAINT k; "
+                       "ALTER TABLE t ADD CONSTRAINT k CHECK (a > 0)",
+                       "DROP INDEX IF EXISTS k; CREATE INDEX k ON t (a)"),
+              Contains(HasSubstr("COMMENT ON INDEX k")));
+}
+
 TEST(IndexesOfDroppedKeys, AreNotThoseOfAnotherSchema) {
   EXPECT_THAT(files_of("CREATE TABLE u (c int); CREATE SCHEMA a; CREATE TABLE a.t (x int CONSTRAINT k UNIQUE); "
                        "DO $$ BEGIN EXECUTE format('CREATE INDEX %I ON u (c)', 'k'); END $$",
@@ -296,8 +303,10 @@ TEST(IndexesOfDroppedKeys, AreNotThoseOfAnotherSchema) {
 
 TEST(IndexesOfDroppedKeys, AreLeftOutOfAList) {
   EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE, b int); CREATE INDEX i ON t (b)",
-                       "ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k, i", answering(Stage::kPostDeploy)),
-              AllOf(Contains(HasSubstr("IF EXISTS i;")), Not(Contains(HasSubstr("IF EXISTS k")))));
+                       "ALTER TABLE t DROP CONSTRAINT k;\n-- Both are unused.\nDROP INDEX IF EXISTS k, i",
+                       answering(Stage::kPostDeploy)),
+              AllOf(Contains(AllOf(HasSubstr("-- Both are unused."), HasSubstr("IF EXISTS i;"))),
+                    Not(Contains(HasSubstr("IF EXISTS k")))));
 }
 
 TEST(IndexesOfDroppedKeys, AreDroppedAfterCodeThatMayHaveReusedTheName) {

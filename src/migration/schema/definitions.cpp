@@ -109,7 +109,10 @@ bool Schema::is_index_of_key(const ObjectName& index) const {
   const auto key = key_tables_.find(key_of(index));
   if (index.kind != ObjectKind::kIndex || key == nullptr) return false;
   const auto table = tables_.find(key->second);
-  return table != nullptr && table->second.defined(index.name) != nullptr;
+  if (table == nullptr) return false;
+  // The entry outlives its key, whose name another kind of constraint may have taken since.
+  const KnownConstraint* constraint = table->second.defined(index.name);
+  return constraint != nullptr && as_dependent(table->second, *constraint).is_unique();
 }
 
 std::optional<Dependent> Schema::dependent(const ObjectName& name, const std::string& called) const {

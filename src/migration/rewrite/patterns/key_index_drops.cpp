@@ -40,9 +40,10 @@ Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restate
   for (const Restated& statement : statements) {
     if (!statement.analysis.is_block && any_action({&statement, 1}, does_nothing)) {
       changed = true;
-      for (Restated& part : divided(draft, statement)) {
-        if (!any_action({&part, 1}, does_nothing)) kept.push_back(std::move(part));
-      }
+      std::vector<Restated> parts = divided(draft, statement);
+      std::erase_if(parts, [&](const Restated& part) { return any_action({&part, 1}, does_nothing); });
+      if (!parts.empty()) parts.front().chunk.before = statement.chunk.before;  // the comments above the list
+      kept.insert(kept.end(), parts.begin(), parts.end());
     } else {
       kept.push_back(statement);
     }
