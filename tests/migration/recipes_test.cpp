@@ -301,6 +301,15 @@ TEST(IndexesOfDroppedKeys, AreNotThoseOfAnotherSchema) {
               Contains(HasSubstr("DROP INDEX CONCURRENTLY IF EXISTS k;")));
 }
 
+TEST(IndexesOfDroppedKeys, AreFoundOnTheSearchPath) {
+  EXPECT_THAT(
+      files_of("CREATE SCHEMA a; CREATE TABLE a.t (x int CONSTRAINT k UNIQUE, y int); CREATE INDEX i ON a.t (y)",
+               "SET search_path = a, public; ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS k, i",
+               answering(Stage::kPostDeploy)),
+      AllOf(Contains(testing::ContainsRegex("IF EXISTS (a\\.)?i;")),
+            Not(Contains(testing::ContainsRegex("IF EXISTS (a\\.)?k")))));
+}
+
 TEST(IndexesOfDroppedKeys, AreLeftOutOfAList) {
   EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE, b int); CREATE INDEX i ON t (b)",
                        "ALTER TABLE t DROP CONSTRAINT k;\n-- Both are unused.\nDROP INDEX IF EXISTS k, i",

@@ -5,7 +5,9 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/patterns/patterns.h"
 #include "migration/rules/common/messages.h"
 
@@ -23,36 +25,64 @@ bool drops_key(const Action& action, const Schema& before) {
 
 // Whether the schema may be wrong about the indexes afterwards: the code is not read, or a DO block may skip it.
 bool obscures_indexes(const Action& action, const Analysis& statement) {
-  return action.is<op::Opaque, op::Unknown>() || (statement.is_block && is_relation(action.object.kind));
+  return runs_unknown_code(action) || (statement.is_block && is_relation(action.object.kind));
 }
+
+// Follows a file's statements, and knows which indexes have gone with their keys so far.
+class GoneIndexes {
+ public:
+  explicit GoneIndexes(Schema before) : schema_(std::move(before)) {}
+
+  void apply(const Analysis& statement) {
+    for (const Action& action : statement.actions) {
+      if (drops_key(action, schema_))
+        tables_.insert_or_assign(key_of({ObjectKind::kIndex, action.object.schema, action.part}), action.object);
+      if (obscures_indexes(action, statement)) tables_.clear();
+      if (action.is<op::ResetAll>() || sets(action, "search_path"))
+        path_ = action.is<op::Set>() ? action.get<op::Set>().search_path : std::vector<std::string>();
+    }
+    schema_.apply(statement);
+  }
+
+  [[nodiscard]] bool contains(const ObjectName& index) const {
+    if (!index.schema.empty() || path_.empty()) return has_gone(index);
+    // The history does not list the index of a key, so a search path of several schemas leaves its name unqualified.
+    return std::ranges::any_of(path_,
+                               [&](const std::string& schema) { return has_gone({index.kind, schema, index.name}); });
+  }
+
+ private:
+  [[nodiscard]] bool has_gone(const ObjectName& index) const {
+    const auto table = tables_.find(key_of(index));
+    return table != tables_.end() && !schema_.exists(index) && !schema_.dependent(table->second, index.name);
+  }
+
+  Schema schema_;
+  std::map<std::string, ObjectName> tables_;  // of the dropped keys, by key_of() their indexes
+  std::vector<std::string> path_;             // empty: the default search path
+};
 
 Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
   if (!any_action(statements, drops_index_if_exists)) return false;
-  Schema schema = draft.schema;
-  std::map<std::string, ObjectName> tables;  // of the dropped keys, by key_of() their indexes
-  const auto does_nothing = [&](const Action& action) {
-    const auto table = tables.find(key_of(action.object));
-    if (!drops_index_if_exists(action) || table == tables.end()) return false;
-    return !schema.exists(action.object) && !schema.dependent(table->second, action.object.name);
+  GoneIndexes gone(draft.schema);
+  const auto drops_gone_index = [&](const Restated& statement) {
+    return !statement.analysis.is_block && std::ranges::any_of(statement.analysis.actions, [&](const Action& action) {
+      return drops_index_if_exists(action) && gone.contains(action.object);
+    });
   };
   std::vector<Restated> kept;
   bool changed = false;
   for (const Restated& statement : statements) {
-    if (!statement.analysis.is_block && any_action({&statement, 1}, does_nothing)) {
+    if (drops_gone_index(statement)) {
       changed = true;
       std::vector<Restated> parts = divided(draft, statement);
-      std::erase_if(parts, [&](const Restated& part) { return any_action({&part, 1}, does_nothing); });
+      std::erase_if(parts, drops_gone_index);
       if (!parts.empty()) parts.front().chunk.before = statement.chunk.before;  // the comments above the list
       kept.insert(kept.end(), parts.begin(), parts.end());
     } else {
       kept.push_back(statement);
     }
-    for (const Action& action : statement.analysis.actions) {
-      if (drops_key(action, schema))
-        tables.insert_or_assign(key_of({ObjectKind::kIndex, action.object.schema, action.part}), action.object);
-      if (obscures_indexes(action, statement.analysis)) tables.clear();
-    }
-    schema.apply(statement.analysis);
+    gone.apply(statement.analysis);
   }
   statements = std::move(kept);
   return changed;
