@@ -310,6 +310,20 @@ TEST(IndexesOfDroppedKeys, AreFoundOnTheSearchPath) {
             Not(Contains(testing::ContainsRegex("IF EXISTS (a\\.)?k")))));
 }
 
+TEST(IndexesOfDroppedKeys, AreReportedIfAnotherSchemaMayHaveTheName) {
+  const auto decisions_with = [](const std::string& path, const std::string& indexes) {
+    Migration migration;
+    migration.up.text =
+        "SET search_path = " + path + "; ALTER TABLE t DROP CONSTRAINT k; DROP INDEX IF EXISTS " + indexes;
+    const Schema before =
+        schema_after("CREATE SCHEMA a; CREATE TABLE a.t (x int CONSTRAINT k UNIQUE, y int); CREATE INDEX i ON a.t (y)");
+    return split_migration(migration, before, answering(Stage::kPostDeploy)).value().decisions;
+  };
+  EXPECT_THAT(decisions_with("a, public", "k, i"), ElementsAre(StartsWith("index k goes with its key")));
+  EXPECT_THAT(decisions_with("a, public", "a.k, i"), ElementsAre());
+  EXPECT_THAT(decisions_with("a", "k, i"), ElementsAre());
+}
+
 TEST(IndexesOfDroppedKeys, AreLeftOutOfAList) {
   EXPECT_THAT(files_of("CREATE TABLE t (a int CONSTRAINT k UNIQUE, b int); CREATE INDEX i ON t (b)",
                        "ALTER TABLE t DROP CONSTRAINT k;\n-- Both are unused.\nDROP INDEX IF EXISTS k, i",

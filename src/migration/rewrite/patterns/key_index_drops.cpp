@@ -51,6 +51,10 @@ class GoneIndexes {
                                [&](const std::string& schema) { return has_gone({index.kind, schema, index.name}); });
   }
 
+  [[nodiscard]] bool may_name_another_schema(const ObjectName& index) const {
+    return index.schema.empty() && path_.size() > 1;
+  }
+
  private:
   [[nodiscard]] bool has_gone(const ObjectName& index) const {
     const auto table = tables_.find(key_of(index));
@@ -62,7 +66,17 @@ class GoneIndexes {
   std::vector<std::string> path_;             // empty: the default search path
 };
 
-Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport&) {
+// The statement would have dropped an index of that name which no migration shows, such as one from dynamic SQL.
+void report_assumptions(const Analysis& drop, const GoneIndexes& gone, PatternReport& report) {
+  for (const Action& action : drop.actions) {
+    if (!gone.contains(action.object) || !gone.may_name_another_schema(action.object)) continue;
+    report.decisions.push_back("index " + action.object.name +
+                               " goes with its key, so its drop is left out; if another schema on the search path "
+                               "has an index of that name, it stays");
+  }
+}
+
+Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
   if (!any_action(statements, drops_index_if_exists)) return false;
   GoneIndexes gone(draft.schema);
   const auto drops_gone_index = [&](const Restated& statement) {
@@ -75,6 +89,7 @@ Result<bool> remove_key_index_drops(const SplitDraft& draft, std::vector<Restate
   for (const Restated& statement : statements) {
     if (drops_gone_index(statement)) {
       changed = true;
+      report_assumptions(statement.analysis, gone, report);
       std::vector<Restated> parts = divided(draft, statement);
       std::erase_if(parts, drops_gone_index);
       if (!parts.empty()) parts.front().chunk.before = statement.chunk.before;  // the comments above the list
