@@ -279,10 +279,13 @@ TEST(IndexesOfDroppedKeys, AreDroppedOnlyIfTheNameIsInUseAgain) {
 }
 
 TEST(IndexesOfDroppedKeys, AreNotTakenForAbsentAfterTheirColumnIsDropped) {
+  SplitOptions options;
+  options.answers[2].stage = Stage::kPostDeploy;
   const auto files = files_of("CREATE TABLE t (id int PRIMARY KEY, a int CONSTRAINT k UNIQUE)",
-                              "ALTER TABLE t DROP COLUMN a; DROP INDEX IF EXISTS k; DROP TABLE IF EXISTS n; "
-                              "CREATE TABLE n (x int)",
-                              answering(Stage::kPostDeploy));
+                              "DROP TABLE IF EXISTS n; CREATE TABLE n (x int);\n"
+                              "ALTER TABLE t DROP COLUMN a; DROP INDEX IF EXISTS k",
+                              options);
+  EXPECT_THAT(files, Contains(HasSubstr("COMMENT ON TABLE n")));
   EXPECT_THAT(files, AllOf(Contains(HasSubstr("DROP COLUMN a")), Not(Contains(HasSubstr("COMMENT ON INDEX")))));
 }
 
