@@ -322,7 +322,7 @@ TEST(IndexesOfDroppedKeys, AreReportedIfAnotherSchemaMayHaveTheName) {
         schema_after("CREATE SCHEMA a; CREATE TABLE a.t (x int CONSTRAINT k UNIQUE, y int); CREATE INDEX i ON a.t (y)");
     return split_migration(migration, before, answering(Stage::kPostDeploy)).value().decisions;
   };
-  EXPECT_THAT(decisions_with("a, public", "k, i"), ElementsAre(StartsWith("index k goes with its key")));
+  EXPECT_THAT(decisions_with("a, public", "k, i, k"), ElementsAre(StartsWith("index k is dropped with its key")));
   EXPECT_THAT(decisions_with("a, public", "a.k, i"), ElementsAre());
   EXPECT_THAT(decisions_with("a", "k, i"), ElementsAre());
 }

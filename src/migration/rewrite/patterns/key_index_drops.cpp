@@ -70,9 +70,10 @@ class GoneIndexes {
 void report_assumptions(const Analysis& drop, const GoneIndexes& gone, PatternReport& report) {
   for (const Action& action : drop.actions) {
     if (!gone.contains(action.object) || !gone.may_name_another_schema(action.object)) continue;
-    report.decisions.push_back("index " + action.object.name +
-                               " goes with its key, so its drop is left out; if another schema on the search path "
-                               "has an index of that name, it stays");
+    std::string decision = "index " + action.object.name +
+                           " is dropped with its key, so the steps leave out DROP INDEX; they do not drop an index of "
+                           "that name in another schema on the search path";
+    if (std::ranges::count(report.decisions, decision) == 0) report.decisions.push_back(std::move(decision));
   }
 }
 
