@@ -764,16 +764,16 @@ Reply Oracle::sit_down(Game& game, const Join& join, std::size_t has_from) {
     reply.lease_until = seat.until;
     return reply;
   }
-  if (game.seats.size() >= rules_.members_max) {  // those who left make room
-    std::erase_if(game.seats, [&](const Seat& seat) {
-      return seat.standing == Standing::kLeft && (!game.right || game.right->who != seat.who);
-    });
-  }
+  // "A joiner may take the place of a member that has left."
+  const auto has_left = [&](const Seat& seat) {
+    return seat.standing == Standing::kLeft && (!game.right || game.right->who != seat.who);
+  };
+  const bool has_room = game.seats.size() < rules_.members_max || std::erase_if(game.seats, has_left) > 0;
   std::set<PartyName> parties{join.party};
   for (const Seat& seat : game.seats) {
     if (seat.standing == Standing::kLive) parties.insert(seat.party);
   }
-  if (parties.size() > rules_.parties_max || game.seats.size() >= rules_.members_max) return no("PARTIES_LIMIT");
+  if (parties.size() > rules_.parties_max || !has_room) return no("PARTIES_LIMIT");
   const bool was_complete = complete(game);
   std::erase_if(game.seats, [&](const Seat& seat) { return seat.who == join.request.incarnation; });
   game.seats.push_back(new_seat(join, has_from, ++arrivals_));
