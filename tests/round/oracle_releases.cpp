@@ -202,6 +202,11 @@ void Oracle::forget_unused(const Contents& newest) {
   std::erase_if(stages_, unused);
   std::erase_if(changed_, unused);
   for (auto& [party, vote] : votes_) std::erase_if(vote.since, unused);
+  // "If the step returns, no earlier stop suspends a vote for it."
+  for (auto& [party, ends] : ended_in_) {
+    for (Ended& ended : ends)
+      std::erase_if(ended.voted.listed, [&](const Migration& one) { return !used.contains(one); });
+  }
 }
 
 Reply Oracle::run(const RegisterRelease& registered) {
