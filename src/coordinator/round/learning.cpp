@@ -1,5 +1,7 @@
 // Keeps the catalog (releases.h) current: what releases ship, and what is applied in the target.
 #include <algorithm>
+#include <cstdint>
+#include <set>
 #include <utility>
 
 #include "base/step_order.h"
@@ -41,6 +43,20 @@ void update_marks(Annex& annex, const Step& done) {
   std::erase_if(annex.index_steps, is_reverted);
 }
 
+// The catalog keeps these steps, because forgetting one would end a suspension for which its round is waiting.
+StepSet steps_of_unfinished_rounds(const Record& record) {
+  std::set<std::uint64_t> numbers;
+  for (const Round& round : record.rounds) {
+    if (is_final(round.state)) continue;
+    for (const Step& step : round.plan.steps) {
+      if (const CatalogEntry* entry = record.catalog->find(key_of(step))) numbers.insert(entry->number);
+    }
+  }
+  StepSet steps;
+  for (const std::uint64_t number : numbers) steps.ranges.push_back({number, number});
+  return steps;
+}
+
 }  // namespace
 
 bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
@@ -58,7 +74,8 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
 
   std::set<ReleaseName> in_use = releases_in_use(record);
   in_use.insert(name);
-  std::vector<const StepSet*> votes{&set};
+  const StepSet awaited = steps_of_unfinished_rounds(record);
+  std::vector<const StepSet*> votes{&set, &awaited};
   for (const auto& [party, ballot] : record.ballots) votes.push_back(&ballot.steps);
   if (const Release* known = record.catalog->find(name)) votes.push_back(&known->steps);  // the name may return to it
   for (const auto& [other, sets] : record.annex.reused_names) {
