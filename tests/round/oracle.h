@@ -137,8 +137,7 @@ class Oracle {
     Instant started;
     Instant at;
     ReleaseName vote_release = {};  // of the vote that it outlasted
-    Contents voted = {};            // without the migrations that are no longer known
-    bool outlasted_vote = false;
+    Contents voted = {};
   };
   struct Pipeline {  // of a party that has voted with --deployed
     Instant vote_until;

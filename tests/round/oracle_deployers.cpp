@@ -109,7 +109,7 @@ void Oracle::see_who_is_alone(const PartyName& party) {
                          !overridden && at >= vote.deployed.value_or(Instant{})});
   }
   if (ended_in_.contains(party)) {
-    for (const Ended& ended : ended_in_.at(party)) sightings.push_back({ended, false, ended.outlasted_vote});
+    for (const Ended& ended : ended_in_.at(party)) sightings.push_back({ended, false, !ended.voted.listed.empty()});
   }
   const auto is_new = [&](const Sighting& one) {
     const Contents* contents = contents_then(one.run.name, one.run.started);

@@ -191,26 +191,20 @@ void Oracle::define(const ReleaseName& name, const Contents& contents, bool exac
   known = {contents, exact, same ? known.redefined : now_};
 }
 
-// A migration is known while it is applied, or a release, a ballot or an unfinished round lists it.
+// A migration is known while it is applied, or a release, a ballot or an outlasted vote lists it.
 void Oracle::forget_unused(const Contents& newest) {
   std::set<Migration> used = applied_;
   const auto use = [&](const Contents& contents) { used.insert(contents.listed.begin(), contents.listed.end()); };
   use(newest);
   for (const auto& [name, release] : releases_) use(release.contents);
   for (const auto& [party, vote] : votes_) use(vote.contents);
-  for (const Game& game : games_) {
-    if (game.retired || over(game)) continue;
-    for (const Step& step : game.plan.steps) used.insert(migration(step));
+  for (const auto& [party, ends] : ended_in_) {
+    for (const Ended& ended : ends) use(ended.voted);
   }
   const auto unused = [&](const auto& entry) { return !used.contains(entry.first); };
   std::erase_if(stages_, unused);
   std::erase_if(changed_, unused);
   for (auto& [party, vote] : votes_) std::erase_if(vote.since, unused);
-  // "If a forgotten step returns, it counts as new."
-  for (auto& [party, ends] : ended_in_) {
-    for (Ended& ended : ends)
-      std::erase_if(ended.voted.listed, [&](const Migration& one) { return !used.contains(one); });
-  }
 }
 
 Reply Oracle::run(const RegisterRelease& registered) {

@@ -67,7 +67,6 @@ void Oracle::remember_end(const Instance& instance, bool overridden) {
   if (vote != votes_.end() && !overridden && vote->second.deployed.value_or(ended.at) <= ended.at) {
     ended.vote_release = vote->second.voter.release;
     ended.voted = vote->second.contents;
-    ended.outlasted_vote = !ended.voted.listed.empty();
   }
   std::vector<Ended>& ends = ended_in_[instance.party];
   if (std::ranges::any_of(ends, [&](const Ended& other) { return other.name == ended.name && other.at > ended.at; }))

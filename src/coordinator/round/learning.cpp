@@ -1,7 +1,5 @@
 // Keeps the catalog (releases.h) current: what releases ship, and what is applied in the target.
 #include <algorithm>
-#include <cstdint>
-#include <set>
 #include <utility>
 
 #include "base/step_order.h"
@@ -43,20 +41,6 @@ void update_marks(Annex& annex, const Step& done) {
   std::erase_if(annex.index_steps, is_reverted);
 }
 
-// The catalog keeps these steps, because forgetting one would end a suspension for which its round is waiting.
-StepSet steps_of_unfinished_rounds(const Record& record) {
-  std::set<std::uint64_t> numbers;
-  for (const Round& round : record.rounds) {
-    if (is_final(round.state)) continue;
-    for (const Step& step : round.plan.steps) {
-      if (const CatalogEntry* entry = record.catalog->find(key_of(step))) numbers.insert(entry->number);
-    }
-  }
-  StepSet steps;
-  for (const std::uint64_t number : numbers) steps.ranges.push_back({number, number});
-  return steps;
-}
-
 }  // namespace
 
 bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
@@ -74,13 +58,16 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
 
   std::set<ReleaseName> in_use = releases_in_use(record);
   in_use.insert(name);
-  const StepSet awaited = steps_of_unfinished_rounds(record);
-  std::vector<const StepSet*> votes{&set, &awaited};
+  std::vector<const StepSet*> votes{&set};
   for (const auto& [party, ballot] : record.ballots) votes.push_back(&ballot.steps);
   if (const Release* known = record.catalog->find(name)) votes.push_back(&known->steps);  // the name may return to it
   for (const auto& [other, sets] : record.annex.reused_names) {
     for (const ReusedName::Former& former : sets.former) votes.push_back(&former.steps);
     if (sets.original) votes.push_back(&*sets.original);
+  }
+  // A step that is forgotten returns under another number, and the stop that suspended its vote would not list it.
+  for (const auto& [party, runs] : record.annex.past_runs) {
+    for (const PastRun& run : runs) votes.push_back(&run.voted);
   }
   catalog.prune(in_use, votes);
   if (catalog.bytes() > kCatalogBytesMax) {  // an unknown release closes the gate, and an empty vote opens nothing
