@@ -823,16 +823,30 @@ bool Oracle::is_replaced(const Join& join) const {
          std::ranges::count(votes_.at(join.party).replaced, join.request.incarnation) > 0;
 }
 
+// "The parties that have joined or voted." In a round that a resynchronisation restored, an approval can precede the
+// first join.
+void Oracle::see_callers(const Join& join, bool waits) {
+  const auto see = [&](const PartyName& party, const Quorum& quorum) {
+    if (callers_.size() >= rules_.parties_max && !callers_.contains(party)) return;
+    const std::uint32_t asked = (pin_ ? *pin_ : quorum).parties;
+    callers_[party] = asked > 1 ? asked : callers_[party];
+  };
+  const bool is_first = callers_.empty();
+  if (!waits) see(join.party, join.quorum.value_or(Quorum{}));
+  for (const Game& game : games_) {
+    if (!is_first || game.retired) continue;
+    for (const Seat& seat : game.seats) see(seat.party, game.asked);
+  }
+  see(join.party, join.quorum.value_or(Quorum{}));
+}
+
 Reply Oracle::run(const Join& join) {
   const bool votes = join.vote_for.count() > 0;
   if (is_replaced(join)) return join.plan ? say(Verdict::kDone) : visit(join);
   Reply reply = join.plan ? route(join) : visit(join);
   if (reply.verdict == Verdict::kRefused) return reply;
   archived_ = false;
-  if (callers_.size() < rules_.parties_max || callers_.contains(join.party)) {
-    const std::uint32_t asked = (pin_ ? *pin_ : join.quorum.value_or(Quorum{})).parties;
-    callers_[join.party] = asked > 1 ? asked : callers_[join.party];
-  }
+  see_callers(join, reply.verdict == Verdict::kWait);
   see_stages(join);
   see_pipeline(join);
   const Contents contents = learn_contents(join, reply.verdict == Verdict::kWait);

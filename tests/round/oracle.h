@@ -220,6 +220,7 @@ class Oracle {
   bool takes_an_id(const Join& join) const;
   bool is_replaced(const Join& join) const;
   bool runs_early(const Join& join) const;
+  void see_callers(const Join& join, bool waits);
   void see_stages(const Join& join);
   void define(const ReleaseName& name, const Contents& contents, bool exact);
   void forget_unused(const Contents& newest);
@@ -236,6 +237,7 @@ class Oracle {
   void annul(LastVote& vote) const;
   void annul_all();
   void revoke(LastVote& vote);
+  void drop_vote();
   void dismiss(const LastVote& vote);
   bool is_applied(const std::string& id) const;
   bool pending(const Migration& one) const;

@@ -40,7 +40,10 @@ void Oracle::see_pipeline(const Join& join) {
   if (join.pre_deploy && join.plan && join.plan->stage == PlanStage::kAll) forget_pipeline(join.party);
   if (!join.deployed || join.vote_for.count() == 0 || !after_deploy(join)) return;
   if (!pipelines_.contains(join.party) && pipelines_.size() >= rules_.parties_max) {
-    pipelines_.erase(std::ranges::min_element(pipelines_, {}, [](const auto& one) { return one.second.vote_until; }));
+    auto unvoted = pipelines_;  // "only a deployer without a ballot is dropped"
+    std::erase_if(unvoted, [&](const auto& one) { return votes_.contains(one.first); });
+    const auto first = std::ranges::min_element(unvoted, {}, [](const auto& one) { return one.second.vote_until; });
+    if (first != unvoted.end()) pipelines_.erase(first->first);
   }
   pipelines_[join.party].vote_until = vote_ends(join);
 }

@@ -384,11 +384,22 @@ bool Oracle::cast(const Seat& voter, const Contents& contents, const Quorum& ask
   }
   keep_newest(vote.casters, voter.who);
   dismiss(vote);
+  if (!votes_.contains(voter.party) && votes_.size() >= rules_.parties_max) drop_vote();
   votes_[voter.party] = vote;
-  if (votes_.size() > rules_.parties_max) {
-    votes_.erase(std::ranges::min_element(votes_, {}, [](const auto& entry) { return entry.second.voter.arrival; }));
-  }
   return changed;
+}
+
+// "A new party's vote drops the ballot that was cast first", except that of "a live member of any round".
+void Oracle::drop_vote() {
+  std::map<PartyName, LastVote> unseated = votes_;
+  for (const Game& game : games_) {
+    for (const Seat& seat : game.seats) {
+      if (!game.retired && seat.standing == Standing::kLive) unseated.erase(seat.party);
+    }
+  }
+  const auto earliest =
+      std::ranges::min_element(unseated, {}, [](const auto& one) { return one.second.voter.arrival; });
+  if (earliest != unseated.end()) votes_.erase(earliest->first);
 }
 
 void Oracle::annul(LastVote& vote) const {

@@ -170,9 +170,10 @@ class Story {
     if (verb == "can-deploy") {
       return "  " + describe(compatibility(record_, ReleaseName{words.at(0)}), "release " + words[0]) + "\n";
     }
-    if (verb == "limit") {  // "limit lingering 1", "limit members 2", "limit record 60000"
+    if (verb == "limit") {  // "limit lingering 1", "limit members 2", "limit parties 3", "limit record 60000"
       (words.at(0) == "lingering" ? settings_.lingering_max
        : words.at(0) == "record"  ? settings_.record_bytes_max
+       : words.at(0) == "parties" ? settings_.parties_max
                                   : settings_.members_max) = static_cast<std::size_t>(number(words.at(1)));
       return {};
     }

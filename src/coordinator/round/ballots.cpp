@@ -1,5 +1,6 @@
 // Ballots: each party's latest vote, as the set of migrations that it is for (PROTOCOL.md, "Voting").
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "round/format.h"
@@ -66,6 +67,22 @@ void inherit(const Draft& draft, const Ballot& before, Ballot& ballot) {
   }
 }
 
+// Drops the oldest ballot whose party is in no round, if there is one. Without its ballot, a member's vote could not be
+// suspended, and might not restart the hold.
+void drop_spare_ballot(Record& record) {
+  std::set<PartyName> members;
+  for (const Round& round : record.rounds) {
+    for (const Member& member : round.members) {
+      if (member.standing == Standing::kLive) members.insert(member.party);
+    }
+  }
+  const auto worth = [&](const auto& entry) {
+    return std::pair{members.contains(entry.first), entry.second.voter.order};
+  };
+  const auto least = std::ranges::min_element(record.ballots, {}, worth);
+  if (!members.contains(least->first)) record.ballots.erase(least);
+}
+
 }  // namespace
 
 bool is_replaced(const Record& record, const Join& join) {
@@ -99,8 +116,7 @@ bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked,
     }
     changed = !same || !before.is_current(draft.now);
   } else if (record.ballots.size() >= draft.settings.parties_max) {
-    record.ballots.erase(
-        std::ranges::min_element(record.ballots, {}, [](const auto& entry) { return entry.second.voter.order; }));
+    drop_spare_ballot(record);
   }
   std::erase(ballot.replaced, ballot.voter.incarnation);
   append(draft.record, ballot.casters, ballot.voter.incarnation);

@@ -1,6 +1,7 @@
 #include "round/deployers.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "round/format.h"
@@ -88,6 +89,15 @@ std::vector<PastRun> lone_runs(const Draft& draft, const PartyName& party, const
   return others;
 }
 
+// Drops a deployer without a ballot, if there is one. The other entries hold the releases that suspend a vote.
+void drop_spare_deployer(Record& record) {
+  const auto worth = [&](const auto& entry) {
+    return std::pair{record.ballots.contains(entry.first), entry.second.vote_until};
+  };
+  const auto least = std::ranges::min_element(record.annex.deployers, {}, worth);
+  if (!record.ballots.contains(least->first)) record.annex.deployers.erase(least);
+}
+
 }  // namespace
 
 bool only_narrows(const Record& record, const Join& join) {
@@ -116,7 +126,7 @@ void update_deployer(Draft& draft, const Join& join) {
   if (join.pre_deploy && join.plan && join.plan->stage == PlanStage::kAll) return forget_deployer(draft, join.party);
   if (!states_deployment(draft, join)) return;
   if (deployers.size() >= draft.settings.parties_max && !deployers.contains(join.party)) {
-    deployers.erase(std::ranges::min_element(deployers, {}, [](const auto& entry) { return entry.second.vote_until; }));
+    drop_spare_deployer(draft.record);
   }
   deployers[join.party].vote_until = end_of_vote(draft, join);
 }
