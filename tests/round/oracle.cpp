@@ -1477,13 +1477,14 @@ void Oracle::gather_for_votes() {
       again.seats.back().has_from = 0;
     }
     if (!wanted || again.seats.empty()) continue;
-    if (failed && !was.run) {  // nobody has to hear that nothing was applied
-      for (const Seat& seat : was.seats) at->heard.insert(seat.party);
-    }
     std::string name = sha256_hex(was.id.value + "\n" + std::to_string(was.generation)).substr(0, 32);
     name[12] = name[16] = '8';
     again.id = RoundId{name.substr(0, 8) + "-" + name.substr(8, 4) + "-" + name.substr(12, 4) + "-" +
                        name.substr(16, 4) + "-" + name.substr(20)};
+    if (find(again.id) != nullptr) continue;  // "unless a resynchronisation has restored that generation"
+    if (failed && !was.run) {                 // nobody has to hear that nothing was applied
+      for (const Seat& seat : was.seats) at->heard.insert(seat.party);
+    }
     again.generation = games_.size() + 1;
     again.plan = was.plan;
     again.asked = was.asked;

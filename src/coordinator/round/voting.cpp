@@ -266,6 +266,7 @@ void reopen_with_votes(Draft& draft) {
   for (const RoundId& id : ended) {
     const Round* was = draft.find(id);
     if (was == nullptr || !plan_is_still_wanted(record, *was)) continue;
+    if (draft.find(next_id(*was)) != nullptr) continue;  // a resynchronisation has restored its successor
     Plan plan = remaining_plan(*was);
     if (plan.steps.empty()) continue;
     PlanHash hash = steps_applied(*was) > 0 ? plan_hash(plan) : was->hash;
