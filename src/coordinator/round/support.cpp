@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -120,18 +121,20 @@ std::size_t Support::steps_with_quorum() const {
 }
 
 Support::Arrival Support::arrival_of(const Member& member, const StepKey& key) const {
-  bool is_vote = member.vote_until != Instant{};
   Instant since = member.voted_since != Instant{} ? member.voted_since : member.joined_at;
+  std::optional<Instant> voted_since;  // later than `since` if a process waited before its party voted
+  if (member.vote_until != Instant{}) voted_since = since;
   const auto ballot = record_.ballots.find(member.party);
   if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
       supports(*record_.catalog, ballot->second, key, record_.now)) {
-    is_vote = true;
     const Instant voted = supported_since(*record_.catalog, ballot->second, key);
     since = needs_deployed(record_, member.party) ? voted : std::min(since, voted);
+    voted_since = voted_since ? since : voted;
   }
-  if (!is_vote) return {since, Arrival::Kind::kProcess};
+  if (!voted_since) return {since, Arrival::Kind::kProcess};
   const VoteTerms* terms = terms_of(record_, member.party);
-  return {since, terms != nullptr && terms->since <= since ? Arrival::Kind::kVote : Arrival::Kind::kReleasedVote};
+  const bool has_terms = terms != nullptr && terms->since <= *voted_since;
+  return {since, has_terms ? Arrival::Kind::kVote : Arrival::Kind::kReleasedVote};
 }
 
 Support::Arrival Support::deciding(std::size_t index) const {
