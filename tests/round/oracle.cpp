@@ -1481,7 +1481,7 @@ void Oracle::gather_for_votes() {
     name[12] = name[16] = '8';
     again.id = RoundId{name.substr(0, 8) + "-" + name.substr(8, 4) + "-" + name.substr(12, 4) + "-" +
                        name.substr(16, 4) + "-" + name.substr(20)};
-    if (find(again.id) != nullptr) continue;  // "unless a resynchronisation has restored that generation"
+    if (find(again.id) != nullptr) continue;  // "has already restored the next generation"
     if (failed && !was.run) {                 // nobody has to hear that nothing was applied
       for (const Seat& seat : was.seats) at->heard.insert(seat.party);
     }

@@ -121,15 +121,16 @@ std::size_t Support::steps_with_quorum() const {
 }
 
 Support::Arrival Support::arrival_of(const Member& member, const StepKey& key) const {
+  const bool member_votes = member.vote_until != Instant{};
   Instant since = member.voted_since != Instant{} ? member.voted_since : member.joined_at;
-  std::optional<Instant> voted_since;  // later than `since` if a process waited before its party voted
-  if (member.vote_until != Instant{}) voted_since = since;
+  std::optional<Instant> voted_since;  // can be later than `since`, if a process waited before its party voted
+  if (member_votes) voted_since = since;
   const auto ballot = record_.ballots.find(member.party);
   if (takes_ballots(round_.plan) && ballot != record_.ballots.end() &&
       supports(*record_.catalog, ballot->second, key, record_.now)) {
     const Instant voted = supported_since(*record_.catalog, ballot->second, key);
     since = needs_deployed(record_, member.party) ? voted : std::min(since, voted);
-    voted_since = voted_since ? since : voted;
+    voted_since = member_votes ? since : voted;
   }
   if (!voted_since) return {since, Arrival::Kind::kProcess};
   const VoteTerms* terms = terms_of(record_, member.party);
