@@ -142,7 +142,12 @@ void Clients::record_join(Process& process, const round::Reply& reply) {
   } else if (reply.verdict != Verdict::kWait && reply.verdict != Verdict::kDone) {
     told.reset();  // a vote for an opaque plan counts only in the round that it entered
   }
-  if (!process.votes()) return;
+  if (!process.votes()) {
+    // The pre-deploy call of a rollback ends the vote for the migrations that its release lacks.
+    std::optional<Vote>& standing = facts_.votes[invocation.region];
+    if (standing && process.client == Client::kCurrent) standing->told &= told;
+    return;
+  }
   Vote vote{invocation.release, process.quorum, world_.now() + world_.shape.vote_for, told};
   const std::optional<Vote>& before = facts_.votes[invocation.region];
   const bool continues = before && before->until > world_.now() && process.client != Client::kExec;
