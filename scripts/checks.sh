@@ -251,6 +251,7 @@ check_split() {
   in_venv -m tests.e2e.split_oracle.keys --cases $((cases / 10)) --seed "$SYZYGY_SEED"
   in_venv -m tests.e2e.split_oracle.patterns --cases $((cases / 5)) --seed "$SYZYGY_SEED"
   in_venv -m tests.e2e.split_oracle.catalog --cases $((cases / 5)) --seed "$SYZYGY_SEED"
+  in_venv -m tests.e2e.split_oracle.between --cases $((cases / 5)) --seed "$SYZYGY_SEED"
   in_venv -m tests.e2e.split_oracle.control --cases $((cases / 10)) --seed "$SYZYGY_SEED"
 }
 

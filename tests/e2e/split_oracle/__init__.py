@@ -25,6 +25,7 @@ migration carries old code's writes from the old reference to the new one, so no
     batch, results, floors, report       run many cases, and judge and summarize them
     keys                                 compares the keys between the stages with the final ones
     catalog                              compares the steps of files with dependent statements with the files themselves
+    between                              probes what the database enforces after every step of a replacement
     moves                                a model of its own for values that are copied in both directions
     patterns                             another for moves to other tables, and recipes for several statements or files
     control                              releases that are safe as written, which no result of `split` may spoil
