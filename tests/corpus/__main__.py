@@ -69,6 +69,10 @@ def print_total(reports: list[Report]) -> None:
             f"{rows[Rows.FILLED]} of these ran on generated rows, with {sum(shipment.requests for shipment in shipments)} requests between "
             f"the stages; {rows[Rows.NO_TABLE]} had no table to fill, and the originals of {rows[Rows.ORIGINAL_FAILS]} fail on the rows"
         )
+    if watched := [shipment for shipment in shipments if shipment.is_watched]:
+        print(
+            f"{len(watched)} releases ran as steps, with the catalogue compared after each; {sum(bool(one.gaps) for one in watched)} have a gap"
+        )
     print_questions(shipments)
 
 

@@ -47,9 +47,10 @@ class Checkout:
         """By `edit` or by split."""
         path = self.migrations[self._count - 1].path
         file = self.root / self.directory / path
-        return (
-            file.read_bytes() != self._files[path] or (self.root / "syzygy.toml").read_text() != self._config or bool(self._steps_files())
-        )
+        return file.read_bytes() != self._files[path] or (self.root / "syzygy.toml").read_text() != self._config or self.has_steps()
+
+    def has_steps(self) -> bool:
+        return bool(self._steps_files())
 
     def restore(self) -> None:
         """Leaves the last migration, which is not committed, as its authors wrote it."""

@@ -16,6 +16,7 @@ from .checkout import Checkout
 from .contract import Contract
 from .databases import Comparison, Database, Snapshot, temporary
 from .formats import Migration
+from .gaps import watching_for_gaps
 from .program import REFUSED, Fault, Program
 from .rehearsal import Rehearsal
 from .workload import Nulls
@@ -49,6 +50,8 @@ class Shipment:
     rows: Rows = Rows.NOT_TRIED
     requests: int = 0  # of old and new code between the stages
     faults: list[str] = field(default_factory=list)  # on generated rows; they leave the outcome as it is
+    is_watched: bool = False  # it has steps, and the catalogue was compared after each
+    gaps: list[str] = field(default_factory=list)
 
 
 def _summary(refusal: Diagnostic) -> str:
@@ -107,6 +110,17 @@ class Release:
         self._migrate(database, "--pre-deploy")
         self._post_deploy(database)
 
+    @contextmanager
+    def _watching(self, database: Database) -> Iterator[None]:
+        """Adds a fault for each gap in the steps that the block applies. A file without a transaction has gaps of its own."""
+        if not (self.checkout.has_steps() and self.migration.in_transaction):
+            yield
+            return
+        with watching_for_gaps(database.url) as gaps:
+            yield
+        self.shipment.is_watched = True
+        self.shipment.gaps = [str(gap) for gap in gaps]
+
     def _answer(self, problems: list[Diagnostic]) -> Answers | None:
         """Follows the advice until check passes, and leaves the checkout so. Only if split cannot help does it set the file's stage."""
         self.shipment.refusal = _summary(problems[0])
@@ -156,7 +170,8 @@ class Release:
             with self._replayed() as original:
                 expected = original.snapshot()
             with temporary(self.database.copy("staged")) as staged:
-                self._deploy(staged)
+                with self._watching(staged):
+                    self._deploy(staged)
                 self._compare(expected, staged.snapshot())
         except Fault as fault:
             if not (guard := REFUSAL_OF_GUARD.search(str(fault))):
@@ -195,9 +210,10 @@ class Release:
         contract = Contract(self.migration.sql, rehearsal.before, rehearsal.after, self.verdict["findings"])
         faults: list[str] = []
         try:
-            self._migrate(staged, "--pre-deploy")
-            faults += rehearsal.between_stages(staged, contract)
-            self._post_deploy(staged)
+            with self._watching(staged):
+                self._migrate(staged, "--pre-deploy")
+                faults += rehearsal.between_stages(staged, contract)
+                self._post_deploy(staged)
             faults += rehearsal.after_stages(staged, contract)
             return True
         except Fault as fault:

@@ -199,6 +199,8 @@ class Trial:
                 self.report.faults.append(
                     "\n".join([f"{path} passes check, but (SYZYGY_SEED={self.options.seed})", *shipment.faults[:SHOWN_FAULTS]])
                 )
+            if shipment.gaps:
+                self.report.faults.append("\n".join([f"{path} passes check, but its steps have a gap", *shipment.gaps[:SHOWN_FAULTS]]))
             self.report.tried.add(path)
             if shipment.outcome is Outcome.REFUSED:
                 self.report.refusals[path] = shipment.refusal.replace(f"{self.checkout.directory}/", "").replace(f"{path}:", "line ")
