@@ -38,6 +38,7 @@ class Part(NamedTuple):
     late: bool = False  # it runs after all operations
     anew: bool = False  # it adds a foreign key that Django has just dropped
     pythons: int = 0  # how many RunPython of the migration run before it
+    changes_action: bool = False  # with `anew`: the key gets another ON DELETE, so online steps cannot just keep it
 
 
 class Written(NamedTuple):
@@ -184,7 +185,10 @@ class Writer:
                     pythons += isinstance(inner, RunPython)
                     self._forwards(inner, app, editor, then, now)
                     anew = _keeps_keys(inner, editor)
-                    parts += [Part(number, sql, anew=anew and "FOREIGN KEY" in sql, pythons=pythons) for sql in editor.collected_sql]
+                    parts += [
+                        Part(number, sql, False, anew and "FOREIGN KEY" in sql, pythons, editor.changes_action)
+                        for sql in editor.collected_sql
+                    ]
                     editor.collected_sql.clear()
             except Exception as error:  # any operation may raise, for example if it queries the database
                 untold[number] = " ".join(str(error).split()) or type(error).__name__
@@ -201,7 +205,7 @@ class Writer:
         return Written(parts, untold, back)
 
     def _forwards(self, operation: Any, app: str, editor: Any, old: Any, new: Any) -> None:
-        editor.points_elsewhere = False
+        editor.points_elsewhere = editor.changes_action = False
         if any(base.__name__ == "CreateExtension" for base in type(operation).__mro__):  # it would query the database for the extension
             editor.execute(f"CREATE EXTENSION IF NOT EXISTS {editor.quote_name(operation.name)}")
         elif operation.reduces_to_sql and not isinstance(operation, RunPython):  # other operations must not be executed to collect SQL
@@ -245,6 +249,11 @@ def _pointed_at(field: Any) -> Optional[Tuple[str, str]]:
     return field.target_field.model._meta.db_table, field.target_field.column
 
 
+def _action(field: Any) -> Any:
+    """DB_CASCADE and the like, since Django 6.1."""
+    return getattr(getattr(field.remote_field, "on_delete", None), "operation", None)
+
+
 def _file_of(instance: object) -> bytes:
     """The source of the module that defines the object's class."""
     try:
@@ -275,10 +284,11 @@ def collecting_editor(connection: Any) -> Any:
         def __init__(self) -> None:
             super().__init__(connection, collect_sql=True, atomic=False)
             self.deferred_sql: List[Any] = []
-            self.points_elsewhere = False
+            self.points_elsewhere = self.changes_action = False
 
         def alter_field(self, model: Any, old_field: Any, new_field: Any, strict: bool = False) -> None:
             self.points_elsewhere |= _pointed_at(old_field) != _pointed_at(new_field)
+            self.changes_action |= _action(old_field) != _action(new_field)
             super().alter_field(model, old_field, new_field, strict)
 
         def execute(self, sql: Any, params: Any = ()) -> None:

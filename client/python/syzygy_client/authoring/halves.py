@@ -11,7 +11,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from ..analysis.on_delete import cascades_in_database, is_protecting
-from ..analysis.stage.constraints import UniqueKey, allowing_both, is_tighter, together
+from ..analysis.stage.constraints import UniqueKey, together
 from ..analysis.stage.fields import (
     alterations,
     collides_if_omitted,
@@ -97,7 +97,6 @@ class Halves:
             migrations.AlterField: self._alter_field,
             migrations.RemoveField: self._remove_field,
             migrations.DeleteModel: self._delete_model,
-            migrations.AddConstraint: self._add_constraint,
             migrations.AlterUniqueTogether: self._alter_unique_together,
         }
         return splitters[type(operation)](model, whole) if in_use and type(operation) in splitters else [whole]
@@ -202,18 +201,6 @@ class Halves:
         else:
             return []
         return [Piece(migrations.AlterField(model.name_lower, name, field), pre(why, "loosen-constraint"))]
-
-    def _add_constraint(self, model: Any, whole: Piece) -> List[Piece]:
-        """If neither the old nor the new CHECK is known to be the looser one, a row must pass one of them between the stages."""
-        table, new = whole.operation.model_name, whole.operation.constraint
-        old = self._reviewer.replaced_checks.get((model.app_label, new.name))
-        if old is None or whole.verdict.kind is Kind.PRE_DEPLOY or is_tighter(old, new):
-            return [whole]
-        return [
-            Piece(migrations.AddConstraint(table, allowing_both(old, new)), pre(f"loosens constraint {new.name}")),
-            Piece(migrations.RemoveConstraint(table, new.name), whole.verdict),
-            whole,
-        ]
 
     def _alter_unique_together(self, model: Any, whole: Piece) -> List[Piece]:
         """The keys whose removal needs a decision are removed first, on their own."""

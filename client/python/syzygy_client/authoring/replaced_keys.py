@@ -5,9 +5,8 @@ from typing import Any, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.state import ProjectState
-from django.db.models import UniqueConstraint
 
-from ..analysis.stage.constraints import UniqueKey, key_of, named, together
+from ..analysis.stage.constraints import UniqueKey, is_key, key_of, mentioned_names, named, together
 from ..analysis.stage.operations import model_of, replay
 from ..online.footprints import Footprint, footprint
 from .renames import Changes
@@ -48,6 +47,29 @@ class _Entry(NamedTuple):
     drops: List[UniqueKey]
     adds: List[UniqueKey]
     together: Set[Tuple[str, ...]]  # of the model, before the operation
+
+
+def add_fields_first(changes: Changes, state: ProjectState) -> None:
+    """Django's optimizer can join the removal and the addition of unique_together at a place where a new field does not exist yet."""
+    for app, detected in changes.items():
+        current = state.clone()
+        for migration in detected:
+            left, migration.operations = list(migration.operations), []
+            while left:
+                operation = left.pop(0)
+                model = current.models.get((app, model_of(operation)))
+                if model and (needed := [number for number, later in enumerate(left) if _adds_field_of(later, operation, model)]):
+                    left.insert(needed[-1] + 1, operation)
+                    operation = type(operation)(operation.name, together(model, operation.option_name) & set(operation.option_value))
+                migration.operations.append(operation)
+                replay(current, app, operation)
+
+
+def _adds_field_of(addition: Any, operation: Any, model: Any) -> bool:
+    sets_groups = isinstance(operation, (migrations.AlterUniqueTogether, migrations.AlterIndexTogether))
+    if not (sets_groups and isinstance(addition, migrations.AddField) and model_of(addition) == model.name_lower):
+        return False
+    return addition.name not in model.fields and addition.name in mentioned_names(operation.option_value)
 
 
 def add_keys_first(changes: Changes, state: ProjectState) -> Replacements:
@@ -100,8 +122,8 @@ def _keys_changed(model: Any, operation: Any) -> Tuple[List[UniqueKey], List[Uni
 
 
 def _keys_of(constraint: Any) -> List[UniqueKey]:
-    """A key on expressions implies no other, so it gets a field that no model has."""
-    if not isinstance(constraint, UniqueConstraint):
+    """An exclusion constraint, or a key on expressions, implies no other, so it gets a field that no model has."""
+    if not is_key(constraint):
         return []
     return [key_of(constraint) or UniqueKey(frozenset([repr(constraint)]))]
 

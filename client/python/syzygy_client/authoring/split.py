@@ -4,9 +4,8 @@ Operations change their order only if their footprints do not conflict. A pre-de
 migration unless it has to. The app's last new migration does, so that the graph keeps one leaf.
 """
 
-import enum
 import itertools
-from dataclasses import dataclass
+from functools import partial
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple
 
 from django.db import migrations
@@ -20,10 +19,12 @@ from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, Verdict, ambi
 from ..judging.inference import Inference
 from ..judging.reviewer import Reviewer
 from ..judging.waiting import Waiting
-from ..online.footprints import Footprint, footprint
+from ..online.footprints import footprint
 from ..stages import Stage
 from .halves import AskDefault, Halves
+from .placement import Group, Step
 from .renames import Changes, renames_first
+from .replaced_conditions import keep_conditions
 from .replaced_keys import Replacements
 
 
@@ -35,28 +36,6 @@ class Staged(NamedTuple):
     question: str = ""  # continues "it ..."
     waits_for: Tuple[Key, ...] = ()  # existing post-deploy migrations that have to be applied before this pre-deploy one
     asked: Tuple[Verdict, ...] = ()  # the ambiguous verdicts behind the question
-
-
-class _Group(enum.IntEnum):
-    EARLY = 0
-    UNDECIDED = 1
-    LATE = 2
-    LATE_DROP = 3  # the question about a unique key that must outlast a post-deploy operation, such as its replacement
-    LAST = 4  # what needs that key to be gone
-
-
-@dataclass
-class _Step:
-    original: Any  # the detected migration
-    whole: Any  # the detected operation
-    operation: Any
-    verdict: Verdict
-    footprint: Footprint
-    follows: List[Key]  # the waiting migrations that it conflicts with
-    before: Sequence["_Step"] = ()  # the earlier steps that it conflicts with
-    is_needed_early: bool = False
-    group: _Group = _Group.EARLY
-    migration: Any = None  # the new migration, once it is built
 
 
 def split(
@@ -76,7 +55,9 @@ def split(
     unasked = [operation for operation in replacements.unasked if operation not in early_keys]
     steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, [*unasked, *early_keys]), online)
     _join_swaps(steps, replacements, early_keys)
+    steps = keep_conditions(steps, waiting.state, inference.connection, partial(_must_precede, replacements=replacements))
     _assign_groups(steps, replacements, unasked)
+    _join_migrations(steps, ordered)
     result = _Assembly(waiting, name).of(ordered, steps)
     if _comparable(_after(waiting.state, [one.migration for one in result])) != _comparable(final):
         return [Staged(migration, question="could not be split: the parts would produce different models") for migration in ordered]
@@ -122,19 +103,19 @@ def _comparable(state: ProjectState) -> Dict[Key, Any]:
     return {key: ({name: deconstruct(one) for name, one in model.fields.items()}, options(model)) for key, model in state.models.items()}
 
 
-def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Halves, online: bool) -> List[_Step]:
+def _steps(ordered: List[Any], reviewer: Reviewer, waiting: Waiting, halves: Halves, online: bool) -> List[Step]:
     steps = []
     for migration in ordered:
         app = migration.app_label
         for whole in migration.operations:
             for operation, verdict in halves.of(app, whole):
                 follows = waiting.conflicts(waiting.footprint(app, operation, reviewer.state, online))
-                steps.append(_Step(migration, whole, operation, verdict, footprint(app, operation, reviewer.state), follows))
+                steps.append(Step(migration, whole, operation, verdict, footprint(app, operation, reviewer.state), follows))
             advance(reviewer.state, app, whole)
     return steps
 
 
-def _join_swaps(steps: List[_Step], replacements: Replacements, early_keys: Sequence[Any]) -> None:
+def _join_swaps(steps: List[Step], replacements: Replacements, early_keys: Sequence[Any]) -> None:
     """A key that takes another's name shares a migration with that one's removal, so the removal waits for whatever the new key needs."""
     for addition, removal in itertools.product(steps, steps):
         is_swapped = addition.whole in replacements.swaps and (addition.whole, removal.whole) in replacements.pairs
@@ -146,49 +127,73 @@ def _join_swaps(steps: List[_Step], replacements: Replacements, early_keys: Sequ
             removal.verdict = ambiguous(f"{removal.verdict.why}: old code may rely on it", "drop-unique")
 
 
-def _assign_groups(steps: List[_Step], replacements: Replacements, unasked: List[Any]) -> None:
+def _assign_groups(steps: List[Step], replacements: Replacements, unasked: List[Any]) -> None:
     for number, step in reversed(list(enumerate(steps))):
         needed = any(later.is_needed_early and later.footprint.conflicts(step.footprint) for later in steps[number + 1 :])
         step.is_needed_early = step.verdict.kind is not Kind.POST_DEPLOY and (bool(step.verdict.rule) or needed)
     for number, step in enumerate(steps):
         step.before = [earlier for earlier in steps[:number] if _must_precede(earlier, step, replacements)]
-        if step.whole in replacements.swaps and any(_asks_about_key(earlier) for earlier in step.before):
+    _place(steps, replacements, unasked)
+    while early := [step for step in steps if any(later.group > step.group for later in step.tied_to)]:
+        for step in early:
+            step.group = max(later.group for later in step.tied_to)
+        _place(steps, replacements, unasked)
+
+
+def _place(steps: List[Step], replacements: Replacements, unasked: List[Any]) -> None:
+    """Never moves a step to an earlier group."""
+    for number, step in enumerate(steps):
+        replaced = (earlier for earlier in steps[:number] if earlier in step.before or (step.whole, earlier.whole) in replacements.pairs)
+        if step.whole in replacements.swaps and any(map(_asks_about_key, replaced)):
             # The answer about the old key decides for both.
             is_harmless = step.whole in replacements.implied or step.verdict.kind is not Kind.POST_DEPLOY
             step.verdict = EITHER if is_harmless else ambiguous(f"{step.verdict.why}, which old code may violate", step.verdict.rule)
         last = max(step.before, key=lambda earlier: earlier.group, default=None)
-        if last and last.group >= _Group.LATE and step.whole in unasked and step.verdict.kind is Kind.PRE_DEPLOY:
+        if last and last.group >= Group.LATE and step.whole in unasked and step.verdict.kind is Kind.PRE_DEPLOY:
             step.verdict = post(step.verdict.why, "new-unique")  # as for a key on a column that is being renamed
-        step.group = max(_own_group(step), last.group if last else _Group.EARLY)
-        if step.group is _Group.LATE and _asks_about_key(step):
-            step.group = _Group.LATE_DROP
-        elif step.group is _Group.LATE_DROP and step.verdict.kind is Kind.POST_DEPLOY:
-            step.group = _Group.LAST
-        if last and step.group >= _Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
+        step.group = max(step.group, _own_group(step), last.group if last else Group.EARLY)
+        if step.group is Group.LATE and _asks_about_key(step):
+            step.group = Group.LATE_DROP
+        elif step.group is Group.LATE_DROP and step.verdict.kind is Kind.POST_DEPLOY:
+            step.group = Group.LAST
+        if last and step.group >= Group.LATE and step.verdict.kind is Kind.PRE_DEPLOY and step.verdict.rule:
             why = f'{step.verdict.why}, which new code needs, but only after "{last.operation.describe()}", which old code may not survive'
             step.verdict = ambiguous(why, step.verdict.rule)
     # New code needs the default of a removed field until its column is gone, so DropDatabaseDefault stays with RemoveField.
-    removals = [step.whole for step in steps if step.group is _Group.LAST and isinstance(step.whole, migrations.RemoveField)]
+    removals = [step.whole for step in steps if step.group is Group.LAST and isinstance(step.whole, migrations.RemoveField)]
     for step in steps:
-        if step.group is _Group.LATE and step.whole in removals:
-            step.group = _Group.LAST
+        if step.group is Group.LATE and step.whole in removals:
+            step.group = Group.LAST
 
 
-def _must_precede(earlier: _Step, step: _Step, replacements: Replacements) -> bool:
+def _join_migrations(steps: List[Step], ordered: List[Any]) -> None:
+    """Django divides an app's operations where they need another app. A step that now follows a later one moves to its migration."""
+    has_moved = any(step.after or step.tied_to for step in steps)
+    while has_moved:
+        has_moved = False
+        for step in steps:
+            place = (step.group, step.original.app_label)
+            others = [one.original for one in (*step.before, *step.tied_to) if (one.group, one.original.app_label) == place]
+            latest = max([step.original, *others], key=ordered.index)
+            has_moved |= latest is not step.original
+            step.original = latest
+
+
+def _must_precede(earlier: Step, step: Step, replacements: Replacements) -> bool:
     # The pre-deploy half of an AlterField, such as a greater max_length, still has the old key.
     is_replaced = (earlier.whole, step.whole) in replacements.pairs and step.verdict.kind is not Kind.PRE_DEPLOY
-    return is_replaced or earlier.footprint.conflicts(step.footprint)
+    return is_replaced or earlier in step.after or earlier.footprint.conflicts(step.footprint)
 
 
-def _asks_about_key(step: _Step) -> bool:
+def _asks_about_key(step: Step) -> bool:
     return step.verdict.kind is Kind.AMBIGUOUS and step.verdict.rule == "drop-unique"
 
 
-def _own_group(step: _Step) -> _Group:
+def _own_group(step: Step) -> Group:
     if step.verdict.kind is Kind.AMBIGUOUS:  # an unknown operation may be needed by any later one
-        return _Group.EARLY if step.verdict.rule == UNKNOWN_EFFECT else _Group.UNDECIDED
+        return Group.EARLY if step.verdict.rule == UNKNOWN_EFFECT else Group.UNDECIDED
     can_wait = bool(step.follows) and not step.is_needed_early
-    return _Group.LATE if step.verdict.kind is Kind.POST_DEPLOY or can_wait else _Group.EARLY
+    return Group.LATE if step.verdict.kind is Kind.POST_DEPLOY or can_wait else Group.EARLY
 
 
 class _Assembly:
@@ -202,12 +207,12 @@ class _Assembly:
         self._loose_leaves: Dict[str, List[Key]] = {}  # the previous leaf, until a new migration depends on it
         self._replacements: Dict[Key, List[Any]] = {}  # the dependencies that take the place of one on a detected migration
 
-    def of(self, ordered: List[Any], steps: List[_Step]) -> List[Staged]:
+    def of(self, ordered: List[Any], steps: List[Step]) -> List[Staged]:
         for original in ordered:
             if original.app_label not in self._numbers:
                 self._numbers[original.app_label] = MigrationAutodetector.parse_number(original.name) or 1
                 self._loose_leaves[original.app_label] = [one for one in original.dependencies if one[0] == original.app_label]
-        for group in _Group:
+        for group in Group:
             for original in ordered:
                 self._add(original, group, [step for step in steps if step.original is original and step.group is group])
         for app, leaves in self._loose_leaves.items():
@@ -216,14 +221,14 @@ class _Assembly:
                 self._result.append(Staged(self._migration(app, [], [*leaves, _key(joined)], f"merge_{joined.name.partition('_')[2]}")))
         return self._result
 
-    def _add(self, original: Any, group: _Group, steps: List[_Step]) -> None:
+    def _add(self, original: Any, group: Group, steps: List[Step]) -> None:
         app = original.app_label
         needs = [one for needed in original.dependencies for one in self._replacements.get(tuple(needed), [needed])]
         follows = list(dict.fromkeys(key for step in steps for key in step.follows))
-        if group < _Group.LATE:
+        if group < Group.LATE:
             needs = self._waiting.avoiding(needs)
         if app in self._latest:
-            loose = self._loose_leaves[app] if group >= _Group.LATE else []
+            loose = self._loose_leaves[app] if group >= Group.LATE else []
             needs = [*loose, _key(self._latest[app]), *(one for one in needs if one[0] != app)]
         needs += (_key(one.migration) for step in steps for one in step.before if one.original.app_label != app)
         for key in follows:
@@ -235,13 +240,13 @@ class _Assembly:
         if not steps:
             self._replacements[_key(original)] = needs
             return
-        initial = original.initial if group is _Group.EARLY else None
+        initial = original.initial if group is Group.EARLY else None
         migration = self._migration(app, [step.operation for step in steps], needs, self._name, initial)
         self._replacements[_key(original)] = [_key(migration)]
         for step in steps:
             step.migration = migration
         self._loose_leaves[app] = [leaf for leaf in self._loose_leaves[app] if leaf not in reached]
-        waits_for = () if group >= _Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
+        waits_for = () if group >= Group.LATE else tuple(sorted({one for key in follows for one in self._waiting.reasons[key]}))
         asked = tuple(step.verdict for step in steps if step.verdict.kind is Kind.AMBIGUOUS)
         self._result.append(Staged(migration, *_stage_or_question(group, steps), waits_for, asked))
 
@@ -254,10 +259,10 @@ class _Assembly:
         return migration
 
 
-def _stage_or_question(group: _Group, steps: List[_Step]) -> Tuple[Optional[Stage], str]:
+def _stage_or_question(group: Group, steps: List[Step]) -> Tuple[Optional[Stage], str]:
     questions = [step.verdict.why for step in steps if step.verdict.kind is Kind.AMBIGUOUS]
-    if questions or group is _Group.UNDECIDED:
+    if questions or group is Group.UNDECIDED:
         return None, "; it also ".join(questions) or "depends on a migration that needs a decision"
     if all(step.verdict.kind is Kind.EITHER for step in steps):
         return None, ""
-    return (Stage.PRE_DEPLOY if group is _Group.EARLY else Stage.POST_DEPLOY), ""
+    return (Stage.PRE_DEPLOY if group is Group.EARLY else Stage.POST_DEPLOY), ""

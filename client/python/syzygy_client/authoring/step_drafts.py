@@ -20,7 +20,7 @@ from .halves import Finish
 from .step_saving import save, warnings
 
 _ALTERING = (FieldOperation, IndexOperation, ModelOptionOperation, migrations.RenameModel)  # the others scan no existing table
-_ANSWERABLE = {"change-type", "rename-column"}  # the questions for which steps exist
+_ANSWERABLE = {"change-type", "new-foreign-key", "rename-column"}  # the questions for which steps exist
 
 
 class Drafts:
@@ -73,10 +73,11 @@ class Drafts:
         """The hint with the command that answers its question, if there is one."""
         if not self._is_supported or not rules or not _ANSWERABLE.issuperset(rules) or obstacle(migration):
             return ""
-        if "change-type" in rules:
+        if set(rules) != {"rename-column"}:
+            changed = "type" if "change-type" in rules else "relation"
             return (
                 f"STAGE is {CHOICE}. "
-                f"To set the stage and change the type without blocking writes, run: manage.py syzygysplit {migration} --stage STAGE"
+                f"To set the stage and change the {changed} without blocking writes, run: manage.py syzygysplit {migration} --stage STAGE"
             )
         return f"To rename the column while both releases work, run: manage.py syzygysplit {migration}"
 

@@ -30,7 +30,7 @@ from ..stages import Stage
 from .asking import Interview
 from .halves import AskDefault, Finish, Halves
 from .renames import Changes, use_new_model_names
-from .replaced_keys import Replacements, add_keys_first
+from .replaced_keys import Replacements, add_fields_first, add_keys_first
 from .split import Staged, split, state_after
 from .step_drafts import Drafts
 from .step_saving import add_comments, remove_steps
@@ -67,6 +67,7 @@ class SplitsMigrations(BaseCommand):
         # An app that gets its first migration no longer lends its real models to the state, except to the relations that already need them.
         old.real_apps = before.real_apps - (changes.keys() - _related_apps(before))
         before.real_apps = before.real_apps - changes.keys()
+        add_fields_first(changes, before)
         self._warn_about_deletes(old, state_after(before, changes), inference.connection)
         self.interview = Interview(inference.connection, self.log_output if self.interactive and not self.dry_run else None, updated)
         if self.update:

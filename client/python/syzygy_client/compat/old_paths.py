@@ -13,10 +13,11 @@ _PREFIX = "syzygy_client."
 # These packages had no names of their own. Each is now empty, so that a module in it cannot be loaded a second time under its old path.
 _DISSOLVED = ("changed", "dropped", "lint", "observed", "rows", "take_back")
 
-# The name that an old module had and its successor lacks. The module `retired` defines it.
+# The names that an old module had and its successor lacks. The module `retired` defines them.
 _RETIRED = {
     "heartbeat": "Heartbeat",
     "lock_wait": "BRIEF_SHARE",
+    "stages.constraints": "allowing_both is_tighter",
     "stages.order": "misordered",
     "stages.temporary_defaults": "MISSED_ROWS",
     "step_guard": "BEATS_PER_LEASE",
@@ -182,7 +183,7 @@ class _OldPaths:
         new = _PREFIX + _MOVED[old]
         warnings.warn(f"{module.__name__} is internal, and has moved to {new}", DeprecationWarning, stacklevel=2)
         successor = import_module(new)
-        if name := _RETIRED.get(old):
+        for name in _RETIRED.get(old, "").split():
             setattr(successor, name, getattr(import_module(".retired", __package__), name))
         sys.modules[module.__name__] = successor  # the import returns this entry
 

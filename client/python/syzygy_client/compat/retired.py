@@ -22,6 +22,21 @@ def misordered(inference: Any, release: AbstractSet[Tuple[str, str]]) -> Iterato
     return iter(foresee(inference, release).blocked.items())
 
 
+def allowing_both(old: Any, new: Any) -> Any:
+    """The new CHECK, loosened to accept what the old one accepts."""
+    from ..analysis.stage.conditions import Condition, accepting_either
+    from ..analysis.stage.constraints import condition_of
+
+    return accepting_either([Condition(condition_of(old), frozenset())], [Condition(condition_of(new), frozenset())], new.name)
+
+
+def is_tighter(old: Any, new: Any) -> bool:
+    """Whether the new CHECK is known to accept nothing that the old one rejects."""
+    from ..analysis.stage.constraints import condition_of, implies
+
+    return implies(condition_of(new), condition_of(old))
+
+
 class Heartbeat:
     """Calls `beat` every `interval` seconds between `with` and its end, but never while another thread holds :attr:`quiet`."""
 

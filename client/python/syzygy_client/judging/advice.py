@@ -191,7 +191,7 @@ MIGRATION_LINTER: Dict[str, Tuple[str, ...]] = {  # what django-migration-linter
 }
 
 
-_OF_NEW_CODE = ("drop-not-null-column", "late-addition", "late-check-drop", "late-type-change", "loosen-constraint")
+_OF_NEW_CODE = ("drop-not-null-column", "late-addition", "late-check-drop", "late-key-action", "late-type-change", "loosen-constraint")
 _WARNINGS = ("drop-default", "drop-unique", "late-check-drop", "late-type-change", "loosen-constraint")
 
 

@@ -9,11 +9,12 @@ from typing import Any, Dict, Iterable, Iterator, List, Optional, Set, Tuple
 from django.db import migrations
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
-from django.db.models import NOT_PROVIDED
+from django.db.models import DO_NOTHING, NOT_PROVIDED
 
 from ..analysis.on_delete import PROTECTING
-from ..analysis.stage.constraints import UniqueKey, condition_of, involved_fields, is_tighter, key_of, named, together, unique_keys
-from ..analysis.stage.fields import alterations, db_default, has_shareable_default, is_required, judge_addition
+from ..analysis.stage.conditions import Condition, conditions, ensure, without
+from ..analysis.stage.constraints import UniqueKey, condition_of, key_of, named, together, unique_keys
+from ..analysis.stage.fields import alterations, changes_only_action, db_default, has_shareable_default, is_required, judge_addition
 from ..analysis.stage.operations import Judge, has_table, model_of
 from ..analysis.stage.verdict import EITHER, Verdict, ambiguous, post, pre
 from ..operations import DropDatabaseDefault, SetDatabaseDefault
@@ -28,7 +29,7 @@ class Reviewer(Judge):
         super().__init__(state, connection)
         self.final, self._keeping_apps = final, set(keeping_apps)
         self.new_fields: Set[FieldKey] = set()  # unknown to old code
-        self.replaced_checks: Dict[Tuple[str, str], Any] = {}  # by app and name: the old constraint
+        self._removed_checks: Dict[Tuple[str, str], List[Condition]] = {}  # by model, in the current migration
         self._defaults: Set[FieldKey] = set()  # from SetDatabaseDefault
         self._dropped_defaults: Set[FieldKey] = set()
 
@@ -40,6 +41,7 @@ class Reviewer(Judge):
 
         self._defaults = self._defaults - self._dropped_defaults | fields(SetDatabaseDefault)
         self._dropped_defaults = fields(DropDatabaseDefault)
+        self._removed_checks = {}
 
     def verdicts(self, app: str, operation: Any, state: Optional[ProjectState] = None) -> List[Verdict]:
         """One for each effect of the operation. The caller then applies it to the state."""
@@ -96,14 +98,21 @@ class Reviewer(Judge):
             return self._of_field(model, operation)
         if isinstance(operation, migrations.RemoveConstraint) and named(model, operation.name):
             return [self._of_removed_constraint(model, named(model, operation.name))]
-        if isinstance(operation, migrations.AddConstraint):
-            old = self.replaced_checks.get((model.app_label, operation.constraint.name))
-            return [pre(f"loosens constraint {old.name}")] if old and is_tighter(operation.constraint, old) else []
+        if isinstance(operation, migrations.AddConstraint) and self._only_loosens(model, operation.constraint):
+            return [pre(f"loosens constraint {operation.constraint.name}")]
         if isinstance(operation, migrations.AlterUniqueTogether):
             before, after = together(model), set(operation.option_value or ())
             removed = [self.of_removed_key(model, UniqueKey(frozenset(names))) for names in sorted(before - after)]
             return removed + [self._of_added_key(model, names) for names in sorted(after - before)]
         return []
+
+    def _only_loosens(self, model: Any, constraint: Any) -> bool:
+        """Whether it is a CHECK that accepts whatever the conditions which the changes remove have accepted."""
+        test = condition_of(constraint)
+        if test is None:
+            return False
+        removed = self._removed_checks.get((model.app_label, model.name_lower), [])
+        return ensure([*removed, *without(conditions(model), conditions(self.final_of(model)))], [Condition(test, frozenset())])
 
     def _of_added_key(self, model: Any, names: Iterable[str]) -> Verdict:
         """Old code cannot violate a key with a column that it leaves NULL."""
@@ -113,6 +122,10 @@ class Reviewer(Judge):
 
     def _of_field(self, model: Any, operation: Any) -> List[Verdict]:
         key, label = (model.app_label, model.name_lower, operation.name), f"{model.name_lower}.{operation.name}"
+        if isinstance(operation, migrations.RenameField):
+            self._removed_checks[key[:2]] = [
+                one.renamed(operation.name, operation.new_name) for one in self._removed_checks.get(key[:2], ())
+            ]
         if isinstance(operation, migrations.AddField):
             self.new_fields.add(key)
         elif key not in self.new_fields:
@@ -135,6 +148,8 @@ class Reviewer(Judge):
             found["unique"] = self.of_removed_key(model, UniqueKey(frozenset([operation.name])))
         if "db_constraint" in found and getattr(old, "db_constraint", False):
             found["db_constraint"] = pre(f"drops the foreign key constraint of {label}", "loosen-constraint")
+        if changes_only_action(old, new):
+            found["type"] = _of_changed_action(old.remote_field.on_delete, new.remote_field.on_delete, label)
         places, new_places = (getattr(field, "decimal_places", None) for field in (old, new))
         if self._connection.vendor == "sqlite" and places is not None and places < (new_places or 0):
             why = "on SQLite old code rounds what new code wrote when it saves the row"
@@ -158,12 +173,24 @@ class Reviewer(Judge):
             return post(f"removes constraint {old.name}")
         if condition_of(old) is None:
             return ambiguous(f"removes constraint {old.name}: old code may rely on it, and new code may violate it", "drop-unique")
-        new = named(final, old.name)
-        if condition_of(new) is not None and involved_fields(old, model) <= set(final.fields):
-            self.replaced_checks[model.app_label, old.name] = old
-            if is_tighter(old, new):
-                return post(f"replaces constraint {old.name}")
+        removed = [condition for condition in conditions(model) if condition.name == old.name]
+        self._removed_checks.setdefault((model.app_label, model.name_lower), []).extend(removed)
+        if ensure(conditions(final), removed):
+            return post(f"replaces constraint {old.name}")
         return pre(f"removes or loosens constraint {old.name}", "late-check-drop")
+
+
+def _of_changed_action(old: Any, new: Any, label: str) -> Verdict:
+    """Code that applies on_delete in Python never notices what the database would have done."""
+
+    def acts_in_python(on_delete: Any) -> bool:
+        return on_delete is not DO_NOTHING and not hasattr(on_delete, "operation")
+
+    if acts_in_python(old):
+        return pre(f"lets the database apply on_delete of {label}", "late-key-action")
+    if acts_in_python(new):
+        return post(f"stops the database from applying on_delete of {label}", "new-foreign-key")
+    return ambiguous(f"changes what the database does with {label} on a delete", "new-foreign-key")
 
 
 def _described(model: Any, names: Iterable[str]) -> str:

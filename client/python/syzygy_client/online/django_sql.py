@@ -188,7 +188,7 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
             self.repeated += [f"{model._meta.model_name}.{field.name}"] * _repeats_value(field)
 
         def alter_field(self, model: Any, old_field: Any, new_field: Any, strict: bool = False) -> None:
-            first, self.points_elsewhere = len(self.collected_sql), False
+            first, self.points_elsewhere, self.changes_action = len(self.collected_sql), False, False
             super().alter_field(model, old_field, new_field, strict)
             if old_field.null and not new_field.null and not new_field.many_to_many:
                 self.required.append(f"{model._meta.model_name}.{new_field.name}")
@@ -197,7 +197,7 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
             statements = self.collected_sql[first:]
             drops = [sql for sql in statements if sql.startswith("SET CONSTRAINTS ")]
             adds = [sql for sql in statements if re.match(r"ALTER TABLE \S+ ADD CONSTRAINT \S+ FOREIGN KEY ", sql)]
-            if len(drops) == len(adds) and not self.points_elsewhere and _action(old_field) == _action(new_field):
+            if len(drops) == len(adds) and not (self.points_elsewhere or self.changes_action):
                 self._needless += [*drops, *adds]
 
         def assume_names(self, model: Any) -> None:
@@ -246,11 +246,6 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
 
 def _repeats_value(field: Any) -> bool:
     return is_unique(field) and fills_with_one_value(field) and not unique_default_sql(field)
-
-
-def _action(field: Any) -> Any:
-    """DB_CASCADE and the like, since Django 6.1."""
-    return getattr(getattr(field.remote_field, "on_delete", None), "operation", None)
 
 
 def _terminated(sql: str) -> str:

@@ -33,6 +33,11 @@ def key_of(constraint: Any) -> Optional[UniqueKey]:
     return UniqueKey(frozenset(constraint.fields), constraint.condition, nulls_distinct, constraint.deferrable is not None)
 
 
+def is_key(constraint: Any) -> bool:
+    """Whether it compares rows. Importing ExclusionConstraint would need a driver."""
+    return isinstance(constraint, UniqueConstraint) or any(base.__name__ == "ExclusionConstraint" for base in type(constraint).__mro__)
+
+
 def together(model: Any, option: str = "unique_together") -> Set[Tuple[str, ...]]:
     """After RenameField, Django keeps the option as lists."""
     return {tuple(names) for names in model.options.get(option) or ()}
@@ -74,30 +79,18 @@ def condition_of(constraint: Any) -> Any:
     return vars(constraint).get("condition", vars(constraint).get("check")) if isinstance(constraint, CheckConstraint) else None
 
 
-def allowing_both(old: Any, new: Any) -> Any:
-    """The new CHECK, loosened to accept what the old one accepts."""
-    _, arguments, keywords = new.deconstruct()
-    keywords["condition" if "condition" in keywords else "check"] = Q(condition_of(old)) | Q(condition_of(new))
-    return type(new)(*arguments, **keywords)
-
-
-def is_tighter(old: Any, new: Any) -> bool:
-    """Whether the new CHECK is known to accept nothing that the old one rejects."""
-    return _implies(condition_of(new), condition_of(old))
-
-
-def _implies(one: Any, other: Any) -> bool:
+def implies(one: Any, other: Any) -> bool:
     """Whether every row that passes the first condition is known to pass the second."""
     if one == other:
         return True
     if _joins(one, Q.OR):
-        return all(_implies(child, other) for child in one.children)
+        return all(implies(child, other) for child in one.children)
     if _joins(other, Q.AND):
-        return all(_implies(one, child) for child in other.children)
-    if _joins(one, Q.AND) and any(_implies(child, other) for child in one.children):
+        return all(implies(one, child) for child in other.children)
+    if _joins(one, Q.AND) and any(implies(child, other) for child in one.children):
         return True
     if _joins(other, Q.OR):
-        return any(_implies(one, child) for child in other.children)
+        return any(implies(one, child) for child in other.children)
     return isinstance(one, tuple) and isinstance(other, tuple) and _lookup_implies(*one, *other)
 
 

@@ -42,6 +42,15 @@ def is_text(field: Any) -> bool:
     return _internal_type(field) in TEXT_TYPES
 
 
+def is_number(field: Any) -> bool:
+    return _internal_type(field) in (*INTEGER_BITS, "DecimalField", "FloatField")
+
+
+def is_positive(field: Any) -> bool:
+    """Whether its column has a CHECK that rejects negative numbers."""
+    return _internal_type(field).startswith("Positive")
+
+
 def implicit_default(field: Any) -> Any:
     """What Django writes into existing rows when it adds the field: a value, a callable or NOT_PROVIDED."""
     if field.has_default():
@@ -110,6 +119,14 @@ def _changes(old: Any, new: Any, name: str, label: str, connection: Any) -> Iter
     enforced = getattr(new, "db_constraint", False)
     if getattr(old, "db_constraint", False) != enforced:
         yield "db_constraint", post(f"{'adds' if enforced else 'drops'} the foreign key constraint of {label}", "new-foreign-key")
+
+
+def changes_only_action(old: Any, new: Any) -> bool:
+    """Whether a relation keeps its target, and the database gets another action for deletes."""
+    if not (old.is_relation and new.is_relation):
+        return False
+    (old_many, old_action, *old_target), (new_many, new_action, *new_target) = _relation(old), _relation(new)
+    return (old_many, old_target) == (new_many, new_target) and old_action != new_action
 
 
 def _relation(field: Any) -> Tuple[Any, ...]:
