@@ -30,7 +30,7 @@ LAYERS = (
     ("applying",),
     ("authoring",),
     ("tenants",),
-    ("management", "apps", "quorum", "serving", "compat"),
+    ("management", "apps", "probes", "quorum", "serving", "compat"),
 )
 RANKS = {part: rank for rank, layer in enumerate(LAYERS) for part in layer}
 

@@ -10,6 +10,7 @@ import unittest
 from collections import Counter
 
 from ..support.daemon import Daemon
+from .releases import package
 from .releases.case import ProjectCase
 from .releases.pairs import Outcome, Pair, Team, all_pairs
 
@@ -21,6 +22,7 @@ MUST_SHIP = (
     Pair("a deleted model", "a post-deploy ForEachRow", False),
     Pair("a tighter CHECK", "a fill that follows", True),
     Pair("a unique key", "a pre-deploy RunSQL", True),
+    Pair("a replaced key with a fill and a removed field", package.UPGRADE, False),
 )
 
 

@@ -9,7 +9,7 @@ from contextlib import closing
 from pathlib import Path
 
 from ..support.daemon import get_json
-from .shop import FILL
+from .shop import FILL, INITIAL
 from .staged import REMOVE, STAGES, StagedTest
 
 # The test's app counts as installed, because its path has this component.
@@ -18,6 +18,22 @@ SEALED = 'migrations.AddField("Order", "sealed", models.BooleanField(default=Tru
 FALLBACK = 'MIGRATION_THIRD_PARTY_STAGES_FALLBACK = "pre_deploy"\n'
 INSERT = "INSERT INTO shop_order DEFAULT VALUES RETURNING sealed"
 DEFAULTS = "SELECT column_name FROM information_schema.columns WHERE table_name = 'shop_order' AND column_default IS NOT NULL ORDER BY 1"
+
+_ID, _ORDER = '("id", models.BigAutoField(primary_key=True))', '("order", models.ForeignKey("Order", models.CASCADE, related_name="+"))'
+_ORDERS = '("orders", models.ManyToManyField("Order"))'
+_PARENT = '("order_ptr", models.OneToOneField("Order", models.CASCADE, parent_link=True, primary_key=True))'
+RELATED = (
+    f'migrations.CreateModel("Draft", [{_ID}, {_ORDER}, {_ORDERS}], {{"db_table_comment": "Not sent"}}), '
+    f'migrations.CreateModel("Crate", [{_ID}, {_ORDER}, {_ORDERS}]), migrations.CreateModel("Rush", [{_PARENT}])'
+)
+RELATED_ROWS = """
+INSERT INTO shop_order (id) VALUES (1); INSERT INTO shop_draft VALUES (1, 1); INSERT INTO shop_crate (order_id) VALUES (1);
+INSERT INTO shop_draft_orders VALUES (1, 1, 1); INSERT INTO shop_crate_orders VALUES (1, 1, 1); INSERT INTO shop_rush VALUES (1)
+"""
+RELATED_REMOVALS = (
+    'migrations.DeleteModel("Draft"), migrations.RemoveField("Crate", "order"), migrations.RemoveField("Crate", "orders"), '
+    'migrations.RemoveField("Rush", "order_ptr"), migrations.DeleteModel("Rush")'
+)
 
 
 class PackageTest(StagedTest):
@@ -183,7 +199,83 @@ class PackageTest(StagedTest):
         for path, text in newer.items():
             path.write_text(text)
         self.manage("migrate")
-        self.assertEqual(self.shop.query("SELECT 1 FROM information_schema.columns WHERE column_name = 'sealed'"), [])
+        self.assertEqual(
+            self.shop.query("SELECT 1 FROM information_schema.columns WHERE table_name = 'shop_order' AND column_name = 'sealed'"), []
+        )
+
+    def execute(self, sql: str) -> None:
+        with self.postgres.connect(self.shop.database) as connection:
+            connection.execute(sql)
+
+    def relations(self) -> list[str]:
+        """The package's tables, columns and constraints, with their comments."""
+        return self.shop.query(
+            "SELECT relname, attname, attnotnull, obj_description(c.oid, 'pg_class'), col_description(c.oid, attnum), "
+            "(SELECT count(*) FROM pg_constraint WHERE conrelid = c.oid AND conname !~ '^syzygy') FROM pg_class c JOIN pg_attribute ON attrelid = c.oid "
+            "WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace AND relname ~ '^shop' AND attnum > 0 AND NOT attisdropped ORDER BY 1, 2"
+        )
+
+    def take_printed_settings(self, said: str) -> str:
+        self.shop.write("settings.py", INSTALLED + said[said.index("\nMIGRATION_STAGES_OVERRIDE = {") :])
+        return self.manage("migrate", "--pre-deploy")
+
+    def upgrade_with_removed_relations(self) -> None:
+        """Each removal refers to order 1. The upgrade's last migration adds a field."""
+        self.shop.step("0002_related", RELATED, "0001_initial")
+        self.manage("migrate")
+        self.execute(RELATED_ROWS)
+        self.before = self.relations()
+        self.shop.step("0003_less", RELATED_REMOVALS, "0002_related")
+        self.shop.step("0004_sealed", SEALED, "0003_less")
+        said = self.manage("migrate", "--pre-deploy", code=65)
+        self.assertIn("These settings answer all questions", said)
+        self.assertNotRegex(self.take_printed_settings(said), "breaks a release|needs a decision|hint:")
+
+    def test_deleted_models_and_removed_relations_are_kept_if_an_addition_must_follow(self) -> None:
+        self.upgrade_with_removed_relations()
+        self.execute("INSERT INTO shop_crate DEFAULT VALUES; DELETE FROM shop_order")  # as new code does
+        counts = "(SELECT count(*) FROM shop_draft), (SELECT count(*) FROM shop_draft_orders), (SELECT count(*) FROM shop_crate_orders)"
+        self.assertEqual(self.shop.query(f"SELECT {counts}, count(*), count(order_id) FROM shop_crate"), [(0, 0, 0, 2, 0)])
+        self.assertEqual(self.shop.query("SELECT order_ptr_id FROM shop_rush"), [])
+        self.manage("migrate")
+        self.assertEqual(
+            [row[:2] for row in self.relations()], [("shop_crate", "id"), *(("shop_order", one) for one in ("id", "note", "sealed"))]
+        )
+        self.assertEqual(self.shop.query("SELECT conname FROM pg_constraint WHERE conname LIKE 'syzygy_on_delete%'"), [])
+
+    def test_a_revert_reuses_the_kept_tables_with_their_rows(self) -> None:
+        self.upgrade_with_removed_relations()
+        self.manage("migrate", "shop", "0002")
+        self.assertEqual(self.relations(), self.before)
+        self.assertEqual(self.shop.query("SELECT order_id FROM shop_draft NATURAL JOIN shop_draft_orders"), [(1,)])
+
+    def test_the_old_release_leaves_the_kept_tables_after_a_rollback(self) -> None:
+        self.upgrade_with_removed_relations()
+        for path in Path(self.shop.scratch.path).glob("shop/migrations/000[34]*.py"):
+            path.unlink()
+        self.manage("migrate")
+        self.assertLessEqual({row[:2] for row in self.before}, {row[:2] for row in self.relations()})
+
+    def test_a_table_whose_name_is_taken_again_is_not_promised_to_stay(self) -> None:
+        self.shop.step("0002_less", 'migrations.DeleteModel("Order")', "0001_initial")
+        self.shop.step("0003_other", INITIAL.replace('"Order"', '"Other"')[:-1] + ', {"db_table": "shop_order"})', "0002_less")
+        self.assertNotIn("These settings answer", self.manage("migrate", "--pre-deploy", code=65))
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0002_less": "pre_deploy"}\n')
+        said = self.manage("migrate", "--pre-deploy")
+        self.assertIn("shop.0002_less breaks a release", said)
+        self.assertNotIn("MIGRATION_STAGES_OVERRIDE", said)
+
+    def test_the_first_refusal_prints_all_settings_and_keeps_those_that_exist(self) -> None:
+        self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0001_initial": "pre_deploy"}\n')
+        self.shop.step("0002_less", REMOVE, "0001_initial")
+        self.shop.step("0003_key", 'migrations.AlterUniqueTogether("Order", {("id",)})', "0002_less")
+        self.shop.step("0004_sealed", SEALED, "0003_key")
+        self.shop.step("0005_convert", "migrations.RunPython(lambda *_: print())", "0004_sealed")
+        self.shop.step("0006_index", 'migrations.AddIndex("Order", models.Index(fields=["sealed"], name="i"))', "0005_convert")
+        said = self.manage("migrate", "--pre-deploy", code=65)
+        self.assertEqual(re.findall(r'(?m)^  "shop.\w+": "(\w+)_deploy"', said), ["pre"] * 4 + ["post"] * 2, said)
+        self.assertNotRegex(self.take_printed_settings(said), "breaks a release|needs a decision|hint:")
+        self.assertEqual(self.shop.recorded()[-1], "0004_sealed")
 
     def test_a_lock_on_a_large_table_is_named(self) -> None:
         with self.postgres.connect(self.shop.database) as connection:

@@ -58,7 +58,7 @@ class Release:
     def __init__(self, upgrade: Upgrade, age: str, directory: Path, environment: dict[str, str]) -> None:
         """`age` is "old" or "new"."""
         self._upgrade, self.directory = upgrade, directory
-        pins = "healthchecks" if upgrade.commits else age
+        pins = "healthchecks" if upgrade.commits else f"{upgrade.pins}{age}"
         lines = Path(__file__).with_name(f"{pins}.txt").read_text().splitlines()
         packages = tools.python_packages(f"django-packages-{pins}", tuple(line for line in lines if line[0] != "#"), "--no-deps")
         self._environment = {

@@ -39,7 +39,7 @@ class UpgradesTest(unittest.TestCase):
         command = [
             Postgres.program("pg_dump"),
             "--schema-only",
-            "--exclude-schema=syzygy",
+            "--exclude-schema=syzygy*",
             self.postgres.url.removesuffix("postgres") + database,
         ]
         dump = subprocess.run(command, capture_output=True, text=True, check=True).stdout
@@ -76,6 +76,12 @@ class UpgradesTest(unittest.TestCase):
                 return True
             self.assertEqual(done.returncode, 65, done.stdout)
             self.assertEqual(self.schema(name), before)
+            if UPGRADES[name].takes_printed_settings:
+                release.write("settings.py", done.stdout[done.stdout.index("\nMIGRATION_STAGES_OVERRIDE = {") :], "a")
+                done = release.manage("migrate", "--pre-deploy")
+                self.succeeds(done)
+                self.assertNotRegex(done.stdout, "breaks a release|MIGRATION_STAGES_OVERRIDE|SYZYGY_ACCEPTED_LOSSES|cannot delete")
+                return True
             asked = {step: stage for step, stage in answers.items() if f'"{step}"' in done.stdout and step not in given}
             if not asked:
                 self.assertIn(DOWNTIME, done.stdout)

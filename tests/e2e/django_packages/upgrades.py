@@ -1,4 +1,4 @@
-"""Eleven upgrades of real projects. old.txt and new.txt pin the versions."""
+"""Twelve upgrades of real projects. The text files beside this one pin the versions."""
 
 from dataclasses import dataclass, field
 
@@ -17,6 +17,8 @@ class Upgrade:
     needs_downtime: bool = False
     finally_holds: str = "True"  # in the new release, of the rows that both have written
     commits: tuple[str, ...] = ()  # of Healthchecks, which is the project itself
+    pins: str = ""  # precedes old.txt and new.txt, for a package that needs other dependencies
+    takes_printed_settings: bool = False  # instead of `stages`
 
 
 UPGRADES = {
@@ -141,6 +143,23 @@ FollowUp.objects.create(ticket=ticket, title=name, user=user)
 if hasattr(ticket, "checklists"):
     ticket.checklists.create(name=name).tasks.create(description=name, position=1)
 """,
+    ),
+    "wagtail": Upgrade(
+        apps="wagtail wagtail.admin wagtail.documents wagtail.images wagtail.search wagtail.users modelcluster taggit django.contrib.staticfiles",
+        settings='WAGTAIL_SITE_NAME, WAGTAILADMIN_BASE_URL = "Site", "http://localhost"',
+        use="""
+from django.apps import apps
+from wagtail.models import Page
+from wagtail.users.models import UserProfile
+UserProfile.get_for_user(user)
+Page.objects.get(depth=2).add_child(instance=Page(title=name, slug=name, owner=user)).save_revision(user=user).publish()
+apps.get_model("wagtailimages.Image").objects.bulk_create([apps.get_model("wagtailimages.Image")(title=name, width=1, height=1)])
+for model in apps.get_models():
+    if model.__name__.startswith("Uploaded"):
+        model.objects.create(file=name, uploaded_by_user=user)
+""",
+        pins="wagtail-",
+        takes_printed_settings=True,
     ),
     "healthchecks": Upgrade(
         apps="hc.accounts hc.api hc.logs hc.payments",

@@ -9,6 +9,7 @@ from typing import Any, Dict, Iterable, Iterator, List, NamedTuple, Set
 from django.db import models
 from django.db.migrations.state import ProjectState
 
+from .stage.config import is_third_party
 from .stage.fields import db_default
 
 CASCADE, SET_NULL = "CASCADE", "SET NULL"
@@ -91,6 +92,10 @@ class Deletes:
         starts = [*self._added, *completed, *(self._kept - self.removed)]
         return {one: recipe.action for one, recipe in self._reached(starts).items() if recipe.action}
 
+    def noticed(self) -> Set[Relation]:
+        """The removed relations whose foreign key refers to a table of new code."""
+        return {one for one in self.removed if one.target in self._new_columns and self._is_enforced(one)}
+
     def warnings(self, connection: Any) -> Iterator[str]:
         """About the new relations that make a permitted delete of old code fail."""
         unsupported = "" if connection.vendor == "postgresql" else "only PostgreSQL can apply on_delete in its place"
@@ -129,7 +134,8 @@ class Deletes:
         if on_delete is models.SET_NULL or (on_delete is models.SET_DEFAULT and field.default is None):
             return Recipe(SET_NULL)
         if one in self.removed and one.table in self._new_columns:
-            return Recipe(SET_NULL) if field.null else Recipe(obstacle="new code keeps those rows")
+            can_be_null = field.null or is_third_party(field.model._meta.app_label)  # migrate makes a package's removed column nullable
+            return Recipe(SET_NULL) if can_be_null else Recipe(obstacle="new code keeps those rows")
         if on_delete is not models.CASCADE:
             return Recipe(obstacle="its on_delete needs Python code")
         obstacle = next(self._against_cascade(one), "")

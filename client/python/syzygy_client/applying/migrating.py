@@ -17,6 +17,7 @@ from django.db.utils import DatabaseError, InterfaceError
 from .. import __version__
 from ..analysis.forecast import uses_transaction
 from ..analysis.stage import config as stage_config
+from ..base.patching import replaced
 from ..daemon import regions, round_rules
 from ..daemon.deployment_end import Terms, why_unfinished
 from ..daemon.http_client import Daemon, Message, Trouble
@@ -26,12 +27,14 @@ from ..daemon.progress import Progress
 from ..daemon.release_check import record_release
 from ..daemon.round_state import Snapshot
 from ..database import mysql
-from ..database.applier_wait import patience_of
+from ..database.applier_wait import Wait, patience_of
+from ..database.backends import Postgres
 from ..database.concurrent_indexes import with_concurrent_indexes
 from ..database.dropped.problems import NotKept
 from ..database.fence import Busy, Name, NameDiffers, Target, words_of
 from ..database.first_deployment import lacked_by_running
 from ..database.postponed_operations import skipping_finished
+from ..database.signal_lock import taking_turns
 from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError
 from ..judging.marked_backfills import refusing_backfills
 from ..operations import CreateIfMissing
@@ -46,6 +49,7 @@ from .observed.rehearsal import refuse_copy
 from .old_code.keeping import drop_kept, keeping, trying_to_keep
 from .old_code.removed_columns import restoring_removals
 from .online_steps import with_online_steps
+from .post_deploy import post_deploy_executor
 from .pre_deploy import AmbiguousPlan, DropsValues, pending_stages, pre_deploy_executor, step_stages
 from .published_tables import sparing_subscribers
 from .recovery import interruption_text
@@ -104,7 +108,7 @@ def watching(
     Each feature derives an executor from the previous one. The lists below begin with the outermost class, which sees a migration first.
 
     - This function stacks Watching, Refusing, Protecting, Restoring, SparingSubscribers, WithRowLoops, WithConcurrentIndexes,
-      WithOnlineSteps and Skipping.
+      PostDeployExecutor (with ``--post-deploy``), WithOnlineSteps and Skipping.
     - While old code may run, ``keeping()`` stacks KeepingRemovedColumns, KeepingDeleteActions and KeepingDefaults. With ``--pre-deploy``,
       PreDeployExecutor is directly outside them. With ``--ignore-gate``, :func:`trying` takes their place.
 
@@ -127,6 +131,8 @@ def watching(
     verifies = not (mode.fakes or mode.waits)
     base = skipping_finished(base, mode.only_reads)
     base = with_online_steps(base, verifies, has_tenants=bool(options.get("fleet")), warn=warn_once or warn, only_reads=mode.only_reads)
+    if options.get("post_deploy"):
+        base = post_deploy_executor(base, partial(_say, command, options))
     if not verifies or mode.checks:
         return base
     base = with_row_loops(with_concurrent_indexes(base), partial(_say, command, options), mode.only_reads)
@@ -177,6 +183,7 @@ class Migrate:
         self.unknown = UNKNOWN
         self.stages: Dict[str, str] = {}  # as first planned: the remaining steps must keep their stages after a takeover
         self.passed_gate = False
+        self.has_only_waited = False  # for another process, which cleans up after the round
         self.failure: Optional[BaseException] = None  # raised by a migration that this process ran
         self.target = Target.of(
             self.connection, rounds.application, self.target_name, self.names, self.blocked, patience_of(rounds, options)
@@ -203,13 +210,13 @@ class Migrate:
         except NotKept:  # a later migrate would fail in the same way
             raise
         except Busy:
-            why = "another process is migrating"
+            return self.say("another process is migrating, so this one does not drop what was kept for old code")
         except (Trouble, SyzygyError) as error:
             why = str(error)
         except DatabaseError as error:
             why = words_of(error)
         self.say(
-            f"the defaults, columns and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
+            f"the defaults, columns, tables and ON DELETE actions that were kept for old code stay for now: {why}. A later migrate drops them; "
             "migrate --ignore-gate does so at once"
         )
 
@@ -354,10 +361,18 @@ class Migrate:
 
         django_migrate.MigrationExecutor = once
         try:
-            django_migrate.Command.handle(self.command, **{**self.options, **changes})
+            with replaced(django_migrate, "emit_post_migrate_signal", partial(self._in_turn, django_migrate.emit_post_migrate_signal)):
+                django_migrate.Command.handle(self.command, **{**self.options, **changes})
         finally:
             django_migrate.MigrationExecutor = before
             self.options["skip_checks"] = True  # Django 4.2 runs the system checks in each call; planning ends with an exception
+
+    def _in_turn(self, send_signal: Callable[..., None], *args: Any, **named: Any) -> None:
+        if self.target is None:
+            return send_signal(*args, **named)
+        db, wait = self.target.database, Wait("the post_migrate handlers of another process", patience_of(self.rounds, self.options))
+        with taking_turns(db, wait) if isinstance(db, Postgres) else self.target.run_lock():
+            send_signal(*args, **named)
 
     def cancel(self) -> None:
         """Stops the statement that the main thread waits for. Called by another thread."""

@@ -42,7 +42,12 @@ def removal_recipes(inference: Inference, loader: Any, findings: List[Finding]) 
 
 def is_kept(inference: Inference, loader: Any, finding: Finding) -> bool:
     """Whether the finding is about a removal that ``migrate`` postpones."""
-    return finding.rule == "drop-column" and is_made_pre_deploy(inference.connection, finding.key) and _can_keep(loader, finding)
+    return is_made_pre_deploy(inference.connection, finding.key) and can_be_kept(inference, loader, finding)
+
+
+def can_be_kept(inference: Inference, loader: Any, finding: Finding) -> bool:
+    """Whether it would postpone that removal if the settings made its migration pre-deploy."""
+    return finding.rule in ("drop-column", "drop-table") and inference.connection.vendor == "postgresql" and _can_keep(loader, finding)
 
 
 def _can_keep(loader: Any, finding: Finding) -> bool:

@@ -31,10 +31,13 @@ from ..judging.inference import Inference, Origin, remedy
 from ..judging.losses import CONTENT_TYPE, Loss, losses, of_release, renames_in, unanswered
 from ..judging.order import Advice, Division, divide, keeping_values, order_advice
 from ..judging.run_sql import EXIT_NO_PLAN
+from ..judging.temporary_keys import TemporaryKeys
 from ..judging.waiting import deferred
 from .begun_removals import begun_removals, may_read_removals, record_removals
+from .old_code.delete_actions import kept_actions
 from .old_code.keeping import keeping
 from .package_removals import is_kept, removal_recipes
+from .package_settings import package_settings
 from .run_mode import RunMode
 
 DjangoPlan = List[Tuple[Any, bool]]  # migrations, each with whether it is reverted
@@ -210,9 +213,9 @@ class PreDeployOption(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> Any:
         original = django_migrate.MigrationExecutor  # Django's command has no other hook for its executor
         if options.get("pre_deploy"):
-            django_migrate.MigrationExecutor = pre_deploy_executor(
-                original, lambda text: self.stderr.write(f"syzygy: warning: {text}"), only_reads=RunMode.of(options).only_reads
-            )
+            mode = RunMode.of(options)
+            warn = (lambda text: self.stderr.write(f"syzygy: warning: {text}")) if mode.judges_release else None
+            django_migrate.MigrationExecutor = pre_deploy_executor(original, warn, only_reads=mode.only_reads)
         try:
             return super().handle(*args, **options)
         finally:
@@ -290,7 +293,8 @@ def _pre_deploy_plan(
     """Also returns the questions about the release, including those that are answered."""
     pending = {_key(migration) for migration, backward in plan if not backward}
     findings = _findings(inference, loader.applied_migrations, pending, unused) if warn else []
-    steps, problems = _pre_deploy_part(inference, plan, _verdicts(inference, plan, unused))
+    verdicts = _verdicts(inference, plan, unused)
+    steps, problems = _pre_deploy_part(inference, plan, verdicts)
     problems += (f"detail: {text}" for text in _described([one for one in findings if one.refuses]))
     problems += removal_recipes(inference, loader, findings)
     asked: List[Loss] = []
@@ -309,10 +313,13 @@ def _pre_deploy_plan(
     if problems:
         if not all(is_third_party(app) for app, _ in pending):  # the hints for a package say that themselves
             problems.append("hint: To accept downtime instead, stop the old release and run migrate without --pre-deploy.")
+        forward = {_key(migration): verdict for (migration, backward), verdict in zip(plan, verdicts) if not backward}
+        if warn and (settings := package_settings(inference, loader, forward, unused.apps)):
+            problems.append(settings)
         raise AmbiguousPlan("\n".join([_UNDETERMINED, *problems]))
     guessed = [key for key in sorted(pending) if key[0] not in unused.apps and inference.origin(key) is Origin.THIRD_PARTY_FALLBACK]
     if warn:
-        for text in _described([one for one in findings if not is_kept(inference, loader, one)]):
+        for text in _described(_not_prevented(inference, loader, findings, pending, {_key(migration) for migration, _ in steps})):
             warn(text)
         for text in _exempt_removals(inference, {_key(migration) for migration, _ in steps} & pending):
             warn(text)
@@ -324,6 +331,16 @@ def _pre_deploy_plan(
                 f"hint: To choose another stage, add the migration to {OVERRIDE}."
             )
     return steps, asked
+
+
+def _not_prevented(inference: Inference, loader: Any, findings: List[Finding], pending: Set[Key], early: Set[Key]) -> List[Finding]:
+    """Leaves out the failures that ``migrate`` prevents by keeping something for the deployment."""
+    left = [one for one in findings if not is_kept(inference, loader, one)]
+    about_keys = [one for one in left if one.rule == "loosen-constraint"]
+    if not about_keys:
+        return left
+    keys = TemporaryKeys(inference, pending, early, kept_actions(inference.connection))
+    return [one for one in left if not (one in about_keys and keys.cover(one.key, one.operation))]
 
 
 def _exempt_removals(inference: Inference, early: Set[Key]) -> Iterator[str]:

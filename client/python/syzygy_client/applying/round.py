@@ -250,6 +250,8 @@ class Round(Migrate):
             session.join_again(now)
             return True
         self.announce(now)
+        if not (now.nothing_pending or now.voted):
+            self.has_only_waited = not now.by_this_process
         if session.prefix and not now.voted:
             session.join_with_rest()
             self.interrupts.raise_held()

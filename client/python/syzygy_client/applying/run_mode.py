@@ -9,6 +9,7 @@ class RunMode(NamedTuple):
     waits: bool = False  # --wait: another process applies the migrations
     fakes: bool = False  # --fake
     ignores_gate: bool = False  # --ignore-gate, as in development or a release with downtime
+    judges_release: bool = True  # False if --check only wants to know whether a pre-deploy migration is pending
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> "RunMode":
@@ -18,6 +19,7 @@ class RunMode(NamedTuple):
             waits=bool(options.get("wait")),
             fakes=bool(options.get("fake")),
             ignores_gate=bool(options.get("ignore_gate")),
+            judges_release=bool(options.get("judges_release", True)),
         )
 
     @property

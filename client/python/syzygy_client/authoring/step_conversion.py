@@ -13,6 +13,7 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 from django.db.migrations.writer import MigrationWriter
 
+from ..analysis.loop_form import loops_in
 from ..analysis.migration_source import shown_path
 from ..analysis.stage.config import ENABLED, Key, enabled
 from ..analysis.stage.operations import advance
@@ -67,6 +68,9 @@ class Conversion:
         """`answer` is the stage that the user chose, if any. `inspects`: read the database's own triggers and indexes."""
         if not (self._is_paired or answer or inspects or self._has_flags) and self._has_deferred_steps():
             yield from self._restore_pair()
+            return
+        if enabled() and loops_in(self._migration.operations) and (edits := list(self._avoid_waiting())):  # a loop needs no steps
+            yield from edits
             return
         if inspects and self._key in MigrationLoader(self._connection).applied_migrations:
             raise Refused("that database has applied it, so its tables are no longer those that the steps will find")

@@ -275,9 +275,9 @@ class Postgres(Database):
 
     def __init__(self, connection: BaseDatabaseWrapper, application: str) -> None:
         super().__init__(connection, application)
-        self._step_key = _lock_key(f"syzygy step lock\n{SCHEMA}\n{application}")
-        self._prepare_key = _lock_key(f"syzygy prepare\n{SCHEMA}")
-        self._election_key = _lock_key(f"syzygy election\n{SCHEMA}\n{application}")
+        self._step_key = lock_key(f"syzygy step lock\n{SCHEMA}\n{application}")
+        self._prepare_key = lock_key(f"syzygy prepare\n{SCHEMA}")
+        self._election_key = lock_key(f"syzygy election\n{SCHEMA}\n{application}")
         self._shows_election = False  # until the step lock is released
         self._looks_for_clients: Optional[bool] = None
         self._own_idle_timeout = 0  # the session's, in milliseconds, before the current step lowered it
@@ -651,5 +651,5 @@ class Sqlite(Database):
         return handle
 
 
-def _lock_key(name: str) -> int:
+def lock_key(name: str) -> int:
     return int(hashlib.sha256(name.encode()).hexdigest()[:16], 16) >> 1

@@ -4,23 +4,24 @@ The rule is that of generated migrations: two operations can run in either order
 rows that other code writes, so two pieces of code keep their order unless they name different models.
 """
 
-from typing import AbstractSet, Any, Callable, Dict, FrozenSet, Iterable, Iterator, List, NamedTuple, Set, Tuple
+from typing import AbstractSet, Any, Callable, Dict, FrozenSet, Iterable, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from django.db import migrations
 from django.db.migrations.autodetector import MigrationAutodetector
 from django.db.migrations.state import ProjectState
 from django.db.migrations.utils import resolve_relation
-from django.db.models import DO_NOTHING, SET_NULL, UniqueConstraint
+from django.db.models import DO_NOTHING, NOT_PROVIDED, SET_NULL
 
 from ..analysis.on_delete import PROTECTING
+from ..analysis.python.row_writes import RowWrites
 from ..analysis.stage.config import Key
-from ..analysis.stage.constraints import named
-from ..analysis.stage.fields import alterations
+from ..analysis.stage.constraints import is_key, mentioned_names, named, together
+from ..analysis.stage.fields import alterations, db_default
 from ..analysis.stage.operations import model_of, replay
-from ..analysis.stage.verdict import Kind
 from ..daemon.plan import POST_DEPLOY
 from ..online.footprints import Footprint, online_footprint
 from ..operations import DropDatabaseDefault
+from .data_code import row_writes
 from .inference import Inference
 from .waiting import deferred, unfinished_footprints
 
@@ -43,25 +44,37 @@ class _Work(NamedTuple):
 
     footprint: Footprint
     models: FrozenSet[Key]  # that its code names
-    drops_default: bool = False
+    only_drops_rule: bool = False  # a default or a key, so code that names its field does not depend on it
     only_removes: bool = False
-    key_fields: FrozenSet[str] = frozenset()  # of the unique keys that it adds or drops
+    added_keys: FrozenSet[str] = frozenset()  # their fields
+    dropped_keys: FrozenSet[str] = frozenset()
     constrains: FrozenSet[Key] = frozenset()  # the model whose existing rows must satisfy it
     changes_deletes: bool = False  # until it has run, delete() still follows a relation
+    model: Optional[Key] = None  # that it changes
+    writes: Optional[RowWrites] = None  # of its code; None if they are not known
 
     def precedes(self, later: "_Work") -> bool:
         """Whether this waiting operation must run first."""
-        if self.drops_default:  # code that names a field does not depend on its temporary default
+        if self.dropped_keys and self._may_reject(later):
+            return True
+        if self.only_drops_rule:
             return self.footprint.conflicts(later.footprint._replace(words=frozenset()))
         if self.changes_deletes and "delete" in later.footprint.words:  # a cascade can begin at any model
             return True
-        if not self.key_fields.isdisjoint(later.footprint.words):  # an upsert needs the new key, and the old one may reject a row
+        if not self.added_keys.isdisjoint(later.footprint.words):  # an upsert needs the new key
             return True
         if self.footprint.words and later.constrains and (not self.models or later.constrains <= self.models):
             return True  # the code may repair the rows that the constraint would reject
         is_code_after_code = bool(self.footprint.words and later.footprint.words)
         have_other_rows = bool(self.models and later.models) and self.models.isdisjoint(later.models)
         return self.footprint.conflicts(later.footprint) or (is_code_after_code and not have_other_rows)
+
+    def _may_reject(self, code: "_Work") -> bool:
+        """Whether a key that this operation drops may reject a row of that code."""
+        names_key = not self.dropped_keys.isdisjoint(code.footprint.words)
+        if code.writes is None:
+            return names_key
+        return not self.dropped_keys.isdisjoint(code.writes.assigned) or (code.writes.inserts and (names_key or self.model in code.models))
 
 
 class Branching:
@@ -107,8 +120,8 @@ class Branching:
             found += [Rewiring(key, parent, needs)] if avoided else []
         return found
 
-    def advice(self, key: Key, blocker: Key) -> str:
-        """How an existing pre-deploy migration can avoid `blocker`. Empty if it cannot."""
+    def advice(self, key: Key, blocker: Key, pending: AbstractSet[Key] = frozenset()) -> str:
+        """How an existing pre-deploy migration can avoid `blocker`. Empty if it cannot, or would wait for another among `pending`."""
         behind = set(self._graph.backwards_plan(blocker))
         edits: List[Rewiring] = []
         # An earlier pre-deploy migration that it depends on may be behind the blocker too.
@@ -118,7 +131,7 @@ class Branching:
             if len(avoiding) < len(waiting):
                 return ""
             edits += avoiding
-        if not edits:
+        if not edits or any(new in pending and new in self._waiting for edit in edits for new in edit.new):
             return ""
         return (
             f"{'.'.join(key)} uses nothing that {'.'.join(blocker)} changes, so it can run first. {' '.join(edit.advice() for edit in edits)} "
@@ -156,22 +169,33 @@ class Branching:
 
     def _work_of(self, app: str, operation: Any, state: ProjectState) -> _Work:
         touched = online_footprint(app, operation, state, self._inference.connection)
-        drops_default = self._drops_default(app, operation, state)
-        model = state.models.get((app, model_of(operation)))
+        label = (app, model_of(operation) or "")
+        model = state.models.get(label)
+        dropped = self._dropped_rules(model, operation)
         changes_deletes = model is not None and _changes_deletes(model, operation)
-        only_removes = drops_default or (isinstance(operation, _REMOVALS) and not changes_deletes)
-        used = (subject[-1].lower() for subject in touched.uses if subject[0] == "field")
-        key_fields = frozenset(used if _changes_key(model, operation) else ())
-        is_constraint = isinstance(operation, (migrations.AddConstraint, migrations.AlterUniqueTogether))
-        constrains = frozenset([(app, model_of(operation) or "")] if is_constraint else ())
-        return _Work(touched, _models_named(touched.words, state), drops_default, only_removes, key_fields, constrains, changes_deletes)
+        added_keys, dropped_keys = _key_fields(model, operation) if model else (set(), set())
+        is_constraint = isinstance(operation, migrations.AddConstraint) or bool(added_keys)
+        return _Work(
+            touched,
+            _models_named(touched.words, state),
+            only_drops_rule=bool(dropped),
+            only_removes=dropped == {"db_default"} or (isinstance(operation, _REMOVALS) and not changes_deletes),
+            added_keys=frozenset(map(str.lower, added_keys)),
+            dropped_keys=frozenset(map(str.lower, dropped_keys)),
+            constrains=frozenset([label] if is_constraint else ()),
+            changes_deletes=changes_deletes,
+            model=label,
+            writes=row_writes(operation) if touched.words else None,
+        )
 
-    def _drops_default(self, app: str, operation: Any, state: ProjectState) -> bool:
-        model = state.models.get((app, model_of(operation)))
+    def _dropped_rules(self, model: Any, operation: Any) -> Set[str]:
+        """Which of "db_default" and "unique" the operation takes from a field. Empty if it does anything else."""
         if type(operation) is not migrations.AlterField or model is None or operation.name not in model.fields:
-            return isinstance(operation, DropDatabaseDefault)
-        found = alterations(model.fields[operation.name], operation.field, operation.name, "", self._inference.connection)
-        return list(found) == ["db_default"] and found["db_default"].kind is Kind.POST_DEPLOY
+            return {"db_default"} if isinstance(operation, DropDatabaseDefault) else set()
+        new = operation.field
+        found = set(alterations(model.fields[operation.name], new, operation.name, "", self._inference.connection))
+        lacked = {aspect for aspect, has in (("db_default", db_default(new) is not NOT_PROVIDED), ("unique", new.unique)) if not has}
+        return found if found <= lacked and not _changes_deletes(model, operation) else set()
 
 
 TemporaryDefaults = Branching  # a released name
@@ -189,11 +213,23 @@ def shown_dependencies(keys: Iterable[Key]) -> str:
     return ", ".join(f'("{app}", "{name}")' for app, name in keys)
 
 
-def _changes_key(model: Any, operation: Any) -> bool:
-    """Apart from unique=True, which the footprint of its AlterField covers."""
-    is_removal = isinstance(operation, migrations.RemoveConstraint)
-    constraint = named(model, operation.name) if is_removal else getattr(operation, "constraint", None)
-    return isinstance(operation, migrations.AlterUniqueTogether) or isinstance(constraint, UniqueConstraint)
+def _key_fields(model: Any, operation: Any) -> Tuple[Set[str], Set[str]]:
+    """The fields of the keys that the operation adds, and of those that it drops."""
+
+    def of(constraint: Any) -> Set[str]:
+        if not is_key(constraint):
+            return set()
+        return mentioned_names([getattr(constraint, "fields", ()), constraint.expressions, constraint.condition]) & set(model.fields)
+
+    if isinstance(operation, migrations.AlterUniqueTogether):
+        before, after = together(model), set(operation.option_value or ())
+        return mentioned_names(after - before), mentioned_names(before - after)
+    if isinstance(operation, migrations.RemoveConstraint):
+        return set(), of(named(model, operation.name))
+    old = model.fields.get(operation.name) if isinstance(operation, migrations.AlterField) else None
+    if old is not None and old.unique != operation.field.unique:
+        return (set(), {operation.name}) if old.unique else ({operation.name}, set())
+    return of(getattr(operation, "constraint", None)), set()
 
 
 def _changes_deletes(model: Any, operation: Any) -> bool:

@@ -11,6 +11,7 @@ from django.db import migrations
 
 from ..analysis.forecast import scripts
 from ..analysis.loop_form import is_loop
+from ..analysis.python.row_writes import RowWrites, writes_of
 from ..analysis.sql.statements import statement_texts, statements
 from ..analysis.stage.operations import NO_EFFECT, is_empty_function
 
@@ -45,6 +46,19 @@ class DataCode(NamedTuple):
 
 def writes_rows(operation: Any) -> bool:
     return any(map(code_of_sql, sql_texts(operation))) or (isinstance(operation, migrations.RunPython) and bool(code_of_python(operation)))
+
+
+def row_writes(operation: Any) -> Optional[RowWrites]:
+    """None if they cannot be told. Of SQL, only plain UPDATE statements are read."""
+    if isinstance(operation, migrations.RunPython):
+        return writes_of(operation.code)
+    texts = [" ".join(statements(text)) for text in sql_texts(operation)]
+    if any(re.match(r"(?i)(?:INSERT|MERGE|COPY)\b", text) for text in texts):
+        return RowWrites(True, _words(" ".join(texts)))
+    if not texts or not all(re.match(r"(?i)UPDATE\b(?!.*\) ?=)", text) for text in texts):  # not SET (a, b) = …
+        return None
+    assigned = {name for text in texts for name in assigned_by(text)}
+    return RowWrites(False, frozenset(assigned | {re.sub("_id$", "", name) for name in assigned}))
 
 
 def sql_texts(operation: Any) -> List[str]:

@@ -10,7 +10,7 @@ from django.db import migrations
 
 from ..analysis.migration_source import Source
 from ..analysis.migration_sql import flat
-from ..analysis.stage.config import OVERRIDE, Key, is_third_party
+from ..analysis.stage.config import OVERRIDE, Config, Key, is_third_party
 from ..analysis.stage.fields import is_required
 from ..analysis.stage.operations import model_of, replay
 from ..analysis.stage.verdict import BREAKS, UNKNOWN_EFFECT, Kind, Verdict, ambiguous
@@ -54,6 +54,8 @@ class Finding(NamedTuple):
             return f'Add "{".".join(self.key)}": "post_deploy" to {OVERRIDE}. New code reads NULL from the field until then.'
         if self.rule == _STALE_FILL:
             return "Fill those rows before the post-deploy stage, or in a post-deploy migration before this one."
+        if is_third_party(self.key[0]) and Config().override(self.key):
+            return "Your settings choose its stage. To avoid the failure, stop the old release and run migrate without --pre-deploy."
         if is_third_party(self.key[0]):
             return (
                 f'Add "{".".join(self.key)}" to {OVERRIDE}, with {CHOICE}. If neither can, stop the old release and run migrate without '

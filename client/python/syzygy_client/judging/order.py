@@ -58,7 +58,7 @@ def order_advice(
             f"{'.'.join(blocker)} is running, apply it from these files: python manage.py migrate {' '.join(blocker)} --ignore-gate"
         )
     if not text and not is_third_party(key[0]):
-        text = Branching(inference).advice(key, blocker)
+        text = Branching(inference).advice(key, blocker, pending)
     return Advice(text or _waiting_advice(inference, key, blocker, ship_together), bool(text))
 
 

@@ -21,7 +21,7 @@ SELECT nspname FROM pg_catalog.pg_namespace WHERE oid IN (
   SELECT connamespace FROM pg_catalog.pg_constraint WHERE contype = 'f' AND starts_with(conname, %s)
   UNION SELECT relnamespace FROM pg_catalog.pg_class WHERE relname = %s
   UNION SELECT relnamespace FROM pg_catalog.pg_description JOIN pg_catalog.pg_class c ON (c.oid, c.tableoid) = (objoid, classoid)
-    WHERE description = %s)
+    WHERE starts_with(description, %s))
 """
 _IS_TAKEN_BACK = "description ?| array['awaited', 'take_backs']"
 _IS_NAMED_AFTER_SCHEMA = "description ->> 'application' in (description ->> 'schema', 'tenant://' || (description ->> 'schema'))"

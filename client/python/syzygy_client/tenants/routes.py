@@ -14,6 +14,7 @@ from django_tenants.management.commands import SyncCommon
 
 from ..applying.migrating import configured, is_pre_deploy
 from ..applying.old_code import defaults
+from ..applying.readiness import IS_PART_OF_CHECK, check_pending
 from ..applying.run_mode import RunMode
 from ..base import other_commands
 from ..base.patching import replaced
@@ -75,6 +76,8 @@ def check(original: Callable[..., Any], *args: Any, **named: Any) -> None:
 
 
 def handle(original: Callable[..., Any], command: Any, *args: Any, **options: Any) -> Any:
+    if options.get("check_unapplied") and not options.get(IS_PART_OF_CHECK):
+        return check_pending(lambda changed: handle(original, command, *args, **changed), options, configured(os.environ), command.stderr)
     connection = connections[options["database"]]
     if not is_led(connection, options):
         ours = our_defaults()

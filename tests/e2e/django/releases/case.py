@@ -11,6 +11,7 @@ from django import conf, db
 from ...support.postgres import Postgres
 from ...support.processes import ScratchDirectory
 from ..shop import CLIENT
+from . import package
 from .design import APPS
 
 
@@ -22,14 +23,15 @@ class ProjectCase(unittest.TestCase):
         scratch = ScratchDirectory("releases")
         cls.addClassCleanup(scratch.close)
         cls.directory = Path(scratch.path)
-        for app in APPS:
-            (cls.directory / app / "migrations").mkdir(parents=True)
+        installed = package.directory_in(cls.directory)
+        for app in [installed, *(cls.directory / app for app in APPS)]:
+            (app / "migrations").mkdir(parents=True)
             for name in ("__init__.py", "models.py", "migrations/__init__.py"):
-                (cls.directory / app / name).touch()
-        sys.path[:0] = [CLIENT, scratch.path]
+                (app / name).touch()
+        sys.path[:0] = [CLIENT, scratch.path, str(installed.parent)]
         sys.dont_write_bytecode = True
         conf.settings.configure(
-            INSTALLED_APPS=["syzygy_client", "django.contrib.postgres", *APPS],
+            INSTALLED_APPS=["syzygy_client", "django.contrib.postgres", *APPS, package.APP],
             DATABASES={"default": {"ENGINE": "django.db.backends.postgresql"}},
             DEFAULT_AUTO_FIELD="django.db.models.BigAutoField",
             SYZYGY_STAGES=True,

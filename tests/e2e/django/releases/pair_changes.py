@@ -7,7 +7,7 @@ from .design import Design, Field, Model
 from .ordinary import Change
 
 KEPT = "migrations.RunSQL.noop"
-REWRITTEN = ("f5", "f20", "f23", "f50", "f51")  # by the handwritten changes, also in rows that the application writes
+REWRITTEN = ("f5", "f20", "f23", "f50", "f51", "f53")  # by the handwritten changes, also in rows that the application writes
 
 
 def first_design(types: list[str]) -> Design:
@@ -31,7 +31,7 @@ def first_design(types: list[str]) -> Design:
         "f17": Field("many", {"related_name": "'r2'"}, customer),
         "f18": Field("char", {"null": "True", "default": "'none'"}),
         "f19": Field("char"),
-        **{name: number(null="True") for name in ("f20", "f21", "f22", "f23")},
+        **{name: number(null="True") for name in ("f20", "f21", "f22", "f23", "f24")},
     }
     return Design(types, [customer, order, Model("fleet", "M3", fields={"f30": Field("key", {"on_delete": "CASCADE"}, order)})])
 
@@ -66,7 +66,15 @@ def _require(design: Design) -> None:
 
 def _widen_key(design: Design) -> None:
     design.models[1].fields["f46"] = Field("integer", {"default": "0"})
-    design.models[1].pairs = [("f13", "f14", "f46")]
+    design.models[1].pairs = [(*design.models[1].pairs[0], "f46")]
+
+
+def _widen_key_and_remove_field(design: Design) -> None:
+    """Django's optimizer then puts the key before its field."""
+    order = design.models[1]
+    order.fields["f53"] = Field("integer", {"default": "0"})
+    order.pairs = [(*order.pairs[0], "f53")]
+    del order.fields["f24"]
 
 
 def _move_key(design: Design) -> None:
@@ -131,6 +139,14 @@ HANDWRITTEN: dict[str, Handwritten] = {
         'stage = "pre_deploy"; atomic = False',
         _MISSES + _loop("f50", "row.pk"),
         _add("f50", "integer", default="0"),
+    ),
+    "a replaced key with a fill and a removed field": Handwritten(
+        "fleet",
+        "fleet_m2 WHERE f53 <> length(f13)",
+        _LOOP,
+        'stage = "pre_deploy"; atomic = False',
+        _MISSES + _loop("f53", "len(row.f13)"),
+        _widen_key_and_remove_field,
     ),
     "a post-deploy ForEachRow": Handwritten(
         "fleet", "fleet_m2 WHERE f20 IS DISTINCT FROM id", _LOOP, 'stage = "post_deploy"; atomic = False', _loop("f20", "row.pk")

@@ -14,10 +14,12 @@ from pathlib import Path
 from typing import NamedTuple
 from unittest import mock
 
+from django.conf import settings
 from django.db import connection
 from django.db.migrations.loader import MigrationLoader
 from django.test import override_settings
 
+from . import package
 from .application import Application, Cell, nullable_columns
 from .catalog import TYPES
 from .ordinary import Change
@@ -45,9 +47,9 @@ class Outcome(enum.Enum):
 
 
 def all_pairs() -> list[Pair]:
-    """Those with a handwritten change. test_releases.py combines the generated ones."""
-    orders = itertools.permutations([*GENERATED, *HANDWRITTEN], 2)
-    return [Pair(*names, hold) for names in orders if not HANDWRITTEN.keys().isdisjoint(names) for hold in (False, True)]
+    """Those with a handwritten change or a package's upgrade. test_releases.py combines the generated ones."""
+    orders = itertools.permutations([*GENERATED, *HANDWRITTEN, package.UPGRADE], 2)
+    return [Pair(*names, hold) for names in orders if not GENERATED.keys() >= set(names) for hold in (False, True)]
 
 
 class Team:
@@ -60,6 +62,7 @@ class Team:
         self._use("first")
         self.project, design = Project(directory), first_design(list(TYPES))
         self.project.make_migrations(design, [], {})
+        package.install(directory, is_upgraded=False)
         self.project.manage("migrate")
         Application(design, itertools.count(1), {}).create()
         self._first_files, self._last_order = self.project.files(), _execute("SELECT max(id) FROM fleet_m2")[0][0]
@@ -95,7 +98,9 @@ class Team:
             _execute(f"CREATE DATABASE {name} TEMPLATE first")
         self._use("development")
         self._design, self._numbers, self._release = first_design(list(TYPES)), itertools.count(1000), "v1"
+        package.install(self._directory, is_upgraded=False)
         self.project.install(self._design)
+        settings.MIGRATION_STAGES_OVERRIDE, settings.SYZYGY_ACCEPTED_LOSSES, self._awaits_settings = {}, [], False
         self._cells = _Cells()
         self._running, self._nullable = self._application(), nullable_columns()
 
@@ -109,6 +114,9 @@ class Team:
         for name in names:
             if name in GENERATED:
                 self._generate(GENERATED[name])
+            elif name == package.UPGRADE:
+                package.install(self._directory, is_upgraded=True)
+                self._awaits_settings = True
             else:
                 self._write(HANDWRITTEN[name])
             self._nullable |= nullable_columns()
@@ -179,6 +187,8 @@ class Team:
         """False if the previous release had to finish first."""
         from syzygy_client.applying.pre_deploy import AmbiguousPlan  # the test puts the client on the path
 
+        if self._awaits_settings:
+            self._take_printed_settings(release, AmbiguousPlan)
         is_accepted = True
         with self._production():
             try:
@@ -193,9 +203,21 @@ class Team:
             for application in (old, new):
                 application.create()
                 application.read(self._nullable)
+            package.use(old.registry, new.registry)
         self._running, self._release = new, release
         self._deployed_leaves = MigrationLoader(None).graph.leaf_nodes()
         return is_accepted
+
+    def _take_printed_settings(self, release: str, refusal: type[Exception]) -> None:
+        self._awaits_settings, printed = False, {}
+        with self._production():
+            try:
+                self._manage("migrate", "--pre-deploy", "--release", release)
+            except refusal as refused:
+                exec(str(refused)[str(refused).index("\nMIGRATION_STAGES_OVERRIDE = {") :], {}, printed)
+        assert printed, "the package's upgrade raises no question"
+        for name, value in printed.items():
+            setattr(settings, name, value)
 
     def _verify(self, pair: Pair) -> None:
         self._require_schema_of_models()

@@ -15,6 +15,7 @@ from django.core.management.base import SystemCheckError
 from django.db import connection
 from django.db.migrations.executor import MigrationExecutor
 
+from . import package
 from .catalog import TYPES
 from .design import APPS, Design
 from .locks import no_scan_under_lock
@@ -57,7 +58,7 @@ class Project:
             apps.all_models[app].clear()
         for app in APPS:
             exec(design.source(app), {"__name__": f"{app}.models"})
-        apps.clear_cache()
+        package.define_models(self._directory)
 
     def manage(self, *words: str) -> None:
         importlib.invalidate_caches()

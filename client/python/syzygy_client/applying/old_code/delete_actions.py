@@ -76,6 +76,12 @@ def has_kept_actions(connection: Any) -> bool:
         return cursor.fetchone() is not None
 
 
+def kept_actions(connection: Any) -> Set[Relation]:
+    if not has_kept_actions(connection):
+        return set()
+    return {key.relation for key in _foreign_keys(connection, set(connection.introspection.table_names())) if key.is_kept}
+
+
 def drop_kept_actions(connection: Any) -> None:
     """Requires that no migration is pending. A relation that only a later release has keeps its action, as do those that it cascades to."""
     registry = MigrationLoader(connection).project_state().apps

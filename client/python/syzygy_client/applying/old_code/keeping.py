@@ -1,4 +1,4 @@
-"""What ``migrate`` keeps in the database while two releases run: column defaults, removed columns and ON DELETE actions. No migration file contains them."""
+"""What ``migrate`` keeps in the database while two releases run: column defaults, removed columns and tables, and ON DELETE actions. No migration file contains them."""
 
 from functools import partial
 from typing import Any, Callable, List, Optional, Type
@@ -9,7 +9,7 @@ from django.db.migrations.state import ProjectState
 from ...base.patching import replaced
 from .defaults import drop_kept_defaults, has_kept_defaults, keeping_defaults, kept_columns, with_kept_defaults
 from .delete_actions import drop_kept_actions, has_kept_actions, keeping_actions
-from .removed_columns import drop_kept_removals, keeping_removals, kept_in_place_of, kept_removals
+from .removed_columns import drop_kept_removals, has_kept_removals, keeping_removals, kept_in_place_of
 from .trial import Trial
 
 
@@ -39,14 +39,14 @@ def trying_to_keep(base: Type[MigrationExecutor], warn: Callable[[str], None]) -
 
 
 def has_kept(connection: Any) -> bool:
-    return has_kept_defaults(connection) or bool(kept_removals(connection)) or has_kept_actions(connection)
+    return has_kept_defaults(connection) or has_kept_removals(connection) or has_kept_actions(connection)
 
 
 def drop_kept(connection: Any) -> None:
     """Requires that no migration is pending, and that old code has stopped."""
     if kept_columns(connection):
         drop_kept_defaults(connection)
+    if has_kept_removals(connection):  # first, because their keys would keep other actions in place
+        drop_kept_removals(connection)
     if has_kept_actions(connection):
         drop_kept_actions(connection)
-    if kept_removals(connection):
-        drop_kept_removals(connection)

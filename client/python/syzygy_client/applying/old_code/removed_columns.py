@@ -1,7 +1,7 @@
 """Keeps a column that an installed package removes until the deployment is over, if the user has made that migration pre-deploy.
 
 A package's migrations cannot be reordered, so the removal may have to precede an addition that new code needs. The column becomes nullable,
-and its comment marks it. A later ``migrate`` drops it. PostgreSQL only.
+and its comment marks it. A later ``migrate`` drops it. The executors here also serve :mod:`.removed_tables`. PostgreSQL only.
 """
 
 from typing import Any, Callable, List, Optional, Tuple, Type
@@ -12,11 +12,15 @@ from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.state import ProjectState
 
 from ...analysis.stage.config import Config, Key, is_third_party
+from ...analysis.stage.fields import column as column_of
+from ...analysis.stage.operations import model_of
 from ...analysis.stage.verdict import Kind
 from ...base.patching import replaced
+from .removed_tables import COLUMN_MARK, KeptModel, can_keep_table, due_tables, join_model, keep_table, kept_tables, reuse_table
 
-MARK = "syzygy: removed by its package, and kept until the deployment is over"
+MARK = COLUMN_MARK
 
+_REMOVALS = (migrations.RemoveField, migrations.DeleteModel)
 _MARKED = """
 SELECT c.relname, a.attname FROM pg_catalog.pg_description d
 JOIN pg_catalog.pg_class c ON c.oid = d.objoid AND d.classoid = 'pg_catalog.pg_class'::regclass
@@ -26,14 +30,24 @@ WHERE d.description = %s AND pg_catalog.pg_table_is_visible(c.oid) ORDER BY 1, 2
 
 
 def can_keep(graph: Any, key: Key, operation: Any, old: ProjectState) -> bool:
-    """Whether the operation removes a plain column of old code, whose name no operation of the app takes afterwards."""
-    model = old.models.get((key[0], operation.model_name_lower)) if type(operation) is migrations.RemoveField else None
-    field = model.fields.get(operation.name) if model else None
-    if field is None or field.is_relation or field.primary_key:
+    """Whether the operation removes a column or table of old code, whose name no operation takes afterwards."""
+    model = old.models.get((key[0], model_of(operation))) if type(operation) in _REMOVALS else None
+    if model is None:
         return False
     own = graph.nodes[key].operations
-    later = [*own[own.index(operation) + 1 :], *(one for other in graph.backwards_plan(key)[:-1] for one in graph.nodes[other].operations)]
-    return not any((field.db_column or operation.name) in _names_taken(one, operation.model_name_lower) for one in later)
+    rest = own[own.index(operation) + 1 :]
+    later = [(key[0], one) for one in rest] + [
+        (other[0], one) for other in graph.backwards_plan(key)[:-1] for one in graph.nodes[other].operations
+    ]
+    if isinstance(operation, migrations.DeleteModel):
+        return can_keep_table(key[0], operation, old, later)
+    field = model.fields.get(operation.name)
+    is_model_deleted = any(isinstance(one, migrations.DeleteModel) and one.name_lower == model.name_lower for one in rest)
+    if field is None or (field.primary_key and not is_model_deleted):
+        return False
+    if field.many_to_many:
+        return can_keep_table(key[0], operation, old, later)
+    return not any(column_of(field, operation.name) in _columns_taken(one, model.name_lower) for _, one in later)
 
 
 def is_made_pre_deploy(connection: Any, key: Key) -> bool:
@@ -50,9 +64,10 @@ def keeping_removals(base: Type[MigrationExecutor], warn: Optional[Callable[[str
 
         def apply_migration(self, state: ProjectState, migration: Any, fake: bool = False, fake_initial: bool = False) -> ProjectState:
             operations = migration.operations if fake else operations_as_run(self, migration)
-            kept = [f"{one.model_name_lower}.{one.name}" for one in operations if isinstance(one, _Kept)]
-            if kept and warn:
-                warn(f"{migration} keeps {', '.join(kept)} until the post-deploy stage. Old code reads None there from new code's rows")
+            models = [one.name_lower for one in operations if isinstance(one, KeptModel)]
+            fields = [f"{model_of(one)}.{one.name}" for one in operations if isinstance(one, _Kept) and model_of(one) not in models]
+            if fields and warn:
+                warn(f"{migration} keeps {', '.join(fields)} until the post-deploy stage. Old code reads None there from new code's rows")
             with replaced(migration, "operations", operations):
                 return super().apply_migration(state, migration, fake=fake, fake_initial=fake_initial)
 
@@ -69,23 +84,31 @@ def operations_as_run(executor: Any, migration: Any) -> List[Any]:
 def kept_in_place_of(executor: Any, migration: Any, operation: Any) -> Any:
     """What a deployment runs instead of this operation of the migration, or None. The executor has the attribute `old_state`."""
     key = (migration.app_label, migration.name)
-    if type(operation) is not migrations.RemoveField or not is_made_pre_deploy(executor.connection, key):
+    if type(operation) not in _REMOVALS or not is_made_pre_deploy(executor.connection, key):
         return None
-    return _Kept.of(operation) if can_keep(executor.loader.graph, key, operation, executor.old_state) else None
+    return _keeping(operation) if can_keep(executor.loader.graph, key, operation, executor.old_state) else None
+
+
+def _keeping(removal: Any) -> Any:
+    return KeptModel(removal.name) if isinstance(removal, migrations.DeleteModel) else _Kept(removal.model_name, removal.name)
 
 
 def restoring_removals(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
-    """An executor whose reverts reuse a kept column, with its values."""
+    """An executor whose reverts reuse a kept column or table, with its values."""
 
     class Restoring(base):
         def unapply_migration(self, state: ProjectState, migration: Any, fake: bool = False) -> ProjectState:
             operations = migration.operations
-            if kept_removals(self.connection):
-                operations = [_Kept.of(one) if type(one) is migrations.RemoveField else one for one in operations]
+            if has_kept_removals(self.connection):
+                operations = [_keeping(one) if type(one) in _REMOVALS else one for one in operations]
             with replaced(migration, "operations", operations):
                 return super().unapply_migration(state, migration, fake=fake)
 
     return Restoring
+
+
+def has_kept_removals(connection: Any) -> bool:
+    return bool(kept_removals(connection) or kept_tables(connection))
 
 
 def kept_removals(connection: Any) -> List[Tuple[str, str]]:
@@ -105,37 +128,42 @@ def drop_kept_removals(connection: Any) -> None:
 
 
 def due_removals(connection: Any) -> List[str]:
-    """The statements that drop the kept columns. A release that still has the field, as after a rollback, leaves its column."""
-    kept = kept_removals(connection)
-    if not kept:
+    """The statements that drop the kept columns and tables. A release that still has the field, as after a rollback, leaves its column."""
+    if not has_kept_removals(connection):
         return []
-    models = MigrationLoader(connection).project_state().apps.get_models()
+    kept, loader = kept_removals(connection), MigrationLoader(connection)
+    models = loader.project_state().apps.get_models()
     columns = {
         model._meta.db_table: {field.column for field in model._meta.local_concrete_fields} for model in models if not model._meta.proxy
     }
     template, quote = connection.SchemaEditorClass.sql_delete_column, connection.ops.quote_name
     due = ((table, column) for table, column in kept if table in columns and column not in columns[table])
-    return [str(template % {"table": quote(table), "column": quote(column)}) for table, column in due]
+    return [str(template % {"table": quote(table), "column": quote(column)}) for table, column in due] + due_tables(connection, loader)
 
 
-def _names_taken(operation: Any, model: str) -> Tuple[object, ...]:
-    if isinstance(operation, migrations.operations.fields.FieldOperation) and operation.model_name_lower == model:
-        return getattr(operation, "new_name", operation.name), getattr(operation.field, "db_column", None)
-    return ()
+def _columns_taken(operation: Any, model: str) -> Tuple[object, ...]:
+    if not isinstance(operation, migrations.operations.fields.FieldOperation) or operation.model_name_lower != model:
+        return ()
+    if isinstance(operation, migrations.RenameField):
+        return operation.new_name, f"{operation.new_name}_id"
+    return () if operation.field is None else (column_of(operation.field, operation.name),)
 
 
 class _Kept(migrations.RemoveField):
-    @classmethod
-    def of(cls, removal: Any) -> "_Kept":
-        return cls(removal.model_name, removal.name)
-
     def database_forwards(self, app_label: str, schema_editor: Any, from_state: ProjectState, to_state: ProjectState) -> None:
         model = from_state.apps.get_model(app_label, self.model_name)
-        if self.allow_migrate_model(schema_editor.connection.alias, model):
-            _alter(schema_editor, model._meta.get_field(self.name), "DROP NOT NULL", MARK)
+        field = model._meta.get_field(self.name)
+        if not self.allow_migrate_model(schema_editor.connection.alias, model):
+            return
+        if join_model(field):
+            keep_table(schema_editor, app_label, join_model(field))
+        elif field.concrete and not field.many_to_many:
+            _alter(schema_editor, field, "SET NOT NULL" if field.primary_key else "DROP NOT NULL", MARK)
 
     def database_backwards(self, app_label: str, schema_editor: Any, from_state: ProjectState, to_state: ProjectState) -> None:
         field = to_state.apps.get_model(app_label, self.model_name)._meta.get_field(self.name)
+        if join_model(field) and reuse_table(schema_editor, join_model(field)):
+            return
         if (field.model._meta.db_table, field.column) not in kept_removals(schema_editor.connection):
             super().database_backwards(app_label, schema_editor, from_state, to_state)
             return

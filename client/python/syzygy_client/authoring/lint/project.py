@@ -30,10 +30,11 @@ from ...judging.branching import Branching, shown_dependencies
 from ...judging.checks import applied_in
 from ...judging.findings import review_in
 from ...judging.inference import GENERATED, QUESTION, Inference, Origin, regenerating
-from ...judging.lingering_keys import LINGERING_RULES
+from ...judging.lingering_keys import COLUMN_BLOCKS_DELETES, LINGERING_RULES, TABLE_BLOCKS_DELETES
 from ...judging.losses import LATE_KEY, MISSED, SHARED_DEFAULT, Loss, of_each_fill, of_release, of_unknown_releases
 from ...judging.marked_backfills import backfill_advice, is_batched, marked_operations
 from ...judging.order import order_advice
+from ...judging.temporary_keys import TemporaryKeys
 from ...judging.waiting import may_be_waiting
 from ...online.binding import StaleSteps, stale_steps
 from ...online.engine import LOCK_GROUPS
@@ -280,6 +281,7 @@ class Project:
             for one in told["assumptions"]
         ]
         steps = {key: self._steps(report, key) for key in wanted}
+        temporary_keys = self._temporary_keys(wanted, stages)
         batched = {key for key in wanted if steps[key] and marked_operations(self.loader.graph.nodes[key])}
         found = [(keys[os.path.basename(one["file"])], one) for one in told["findings"]]
         for key, one in found + self._backfill_obstacles(batched, stages, flags):
@@ -297,7 +299,9 @@ class Project:
                 continue
             if one["rule"] == "late-addition" and self._decided(key):  # as with the rule "stage", a declared stage is accepted
                 continue
-            if statement.anew and one["rule"] in ("new-foreign-key", "foreign-key-scan"):
+            if statement.anew and (
+                one["rule"] == "new-foreign-key" or (one["rule"] == "foreign-key-scan" and not statement.changes_action)
+            ):
                 continue
             in_python = _renumbered(one["message"], operations, self.source(key))
             safe = for_django(one["safe"])
@@ -314,6 +318,13 @@ class Project:
                 report.findings[-1].ignored = one["ignoredBecause"]
             if (steps[key] and self._concerns_new_model(key, one["rule"])) or self._is_answered_by_stage(key, one["rule"]):
                 finding.severity = "off"  # still found, so that an ignore comment counts as used
+            if one["rule"] in (COLUMN_BLOCKS_DELETES, TABLE_BLOCKS_DELETES) and temporary_keys and temporary_keys.cover(key, operation):
+                finding.severity = "off"
+
+    def _temporary_keys(self, wanted: Set[Key], stages: Dict[Key, str]) -> Optional[TemporaryKeys]:
+        """None without the built-in stages, whose ``--pre-deploy`` adds the keys."""
+        early = (key for key in wanted if stages[key] == "pre_deploy")
+        return TemporaryKeys(self.inference, wanted, early) if self.inference else None
 
     def _run_linter(self, names: List[str], flags: List[str], directory: str) -> Any:
         words = ["lint", *sorted(names), "--format", "plain", "--dialect", self.dialect, "--output", "json", *flags]
@@ -364,7 +375,12 @@ class Project:
         return is_generated and rule in ("add-not-null-column", "new-check", "new-foreign-key", "new-unique")
 
     def _is_answered_by_stage(self, key: Key, rule: str) -> bool:
-        """makemigrations asks for the stage of a dropped unique key, and so of a key that takes its name."""
+        """makemigrations asks for the stage of a dropped unique key, and so of a key that takes its name.
+
+        It removes a CHECK after the deployment only if the final schema implies it, which the program cannot always see.
+        """
+        if self.inference is not None and self.inference.origin(key) is Origin.MAKEMIGRATIONS:
+            return rule == "late-check-drop"
         if self.inference is None or self.inference.origin(key) is not Origin.AUTHOR:
             return False
         operations = self.loader.graph.nodes[key].operations

@@ -13,7 +13,8 @@ from django.conf import settings
 from django.core import mail
 from django.core.management.base import CommandParser, OutputWrapper
 from django.core.management.commands import migrate as django_migrate
-from django.db import connections
+from django.db import DatabaseError, connections
+from django.db.migrations.executor import MigrationExecutor
 
 from syzygy_client.analysis.stage import config as stage_config
 from syzygy_client.applying.dropped_keeper import Keeper
@@ -33,8 +34,10 @@ from syzygy_client.applying.migrating import VOTE_MAX as VOTE_MAX  # a released 
 from syzygy_client.applying.migrating import configured as configured
 from syzygy_client.applying.observed import rehearsal, report
 from syzygy_client.applying.observed.observer import Observer
+from syzygy_client.applying.offending_rows import explain_rows
 from syzygy_client.applying.old_code.keeping import drop_kept, has_kept
 from syzygy_client.applying.pre_deploy import PreDeployOption, guessed_steps, step_stages
+from syzygy_client.applying.readiness import IS_PART_OF_CHECK, check_pending
 from syzygy_client.applying.round import Round
 from syzygy_client.applying.run_mode import RunMode
 from syzygy_client.applying.unfenced import waiting_for_locks
@@ -72,6 +75,7 @@ class Command(_Base):
     _creations: Sequence[CreateIfMissing] = ()  # of the migrations that this run has applied
     _keeper: Optional[Keeper] = None
     _fleet: "Optional[Fleet]" = None
+    _applying: Any = None  # the migration that has begun and not ended
 
     def __new__(cls, *args: Any, **named: Any) -> Any:
         # Django loads a command without arguments. A caller that passes streams, as django-tenants does for each schema, wants this class.
@@ -85,6 +89,11 @@ class Command(_Base):
             parser.add_argument(
                 "--quorum-timeout", type=int, default=1800, help="Seconds to wait for the other regions and for the outcome."
             )
+        parser.add_argument(
+            "--post-deploy",
+            action="store_true",
+            help="Apply only the migrations that need the old code to have stopped; with regions, that is the default. With --check: fail for them too.",
+        )
         parser.add_argument(
             "--release",
             default="",
@@ -151,6 +160,8 @@ class Command(_Base):
         rounds = configured(os.environ)
         output, rehearses = options.get("output", "text"), bool(options.get("rehearse"))
         steps: List[report.StepReport] = []
+        if options.get("post_deploy") and is_pre_deploy(options):
+            raise ConfigurationError("--pre-deploy and --post-deploy cannot be combined; remove one of them")
         if rehearses:
             rehearsal.require_copy(connections[options["database"]], options)
         elif output == "markdown":
@@ -170,7 +181,9 @@ class Command(_Base):
     ) -> None:
         """Runs the commands of the project's pipeline. Without stages, that is one plain migrate."""
         runs: List[Dict[str, Any]] = [{}]
-        if not is_pre_deploy(options) and (STAGED or stage_config.enabled() or (rounds and rounds.regions)):
+        if options.get("post_deploy"):
+            runs = [{"rehearsed_stage": POST_DEPLOY}]
+        elif not is_pre_deploy(options) and (STAGED or stage_config.enabled() or (rounds and rounds.regions)):
             runs = [pre_deploy_options(), {"rehearsed_stage": POST_DEPLOY, "skip_checks": True}]
         self.stderr.write("syzygy: warning: Python code, foreign tables and subscriptions can reach real systems from this copy")
         with rehearsal.confined_to_copies(connections[options["database"]]), rehearsal.withholding_errors(steps):
@@ -180,6 +193,10 @@ class Command(_Base):
     def _migrate(
         self, args: Sequence[Any], options: Dict[str, Any], rounds: Optional[RoundSettings], steps: List[report.StepReport]
     ) -> None:
+        if options.get("check_unapplied") and not options.get(IS_PART_OF_CHECK):
+            return check_pending(lambda changed: self._migrate(args, changed, rounds, steps), options, rounds, self.stderr)
+        if rounds and rounds.regions and not options.get("ignore_gate"):
+            options["post_deploy"] = False  # a region votes only for a deployed release, and a later release must not stop the schedule
         quorum = options.get("quorum") or 1
         if rounds is None and quorum > 1 and not STAGED and hasattr(settings, BARRIER):
             raise ConfigurationError(
@@ -275,7 +292,7 @@ class Command(_Base):
         way.keeper.advise_after_revert()
         if options.get("checks_release"):
             way.refuse_incompatible()
-        if _has_kept_to_drop(options):
+        if not way.has_only_waited and _has_kept_to_drop(options):
             way.drop_kept()
 
     def execute(self, *args: Any, **options: Any) -> Any:
@@ -283,6 +300,10 @@ class Command(_Base):
         with preserving_defaults(connections[options["database"]]) if stage_config.enabled() else nullcontext():
             try:
                 return super().execute(*args, **options)
+            except DatabaseError as error:
+                if self._applying is not None:
+                    explain_rows(connections[options["database"]], self._applying, error)
+                raise
             finally:  # also if a later migration fails, because a rerun would not create them again
                 creations, self._creations = self._creations, ()
                 if any(one.created for one in creations):
@@ -290,6 +311,8 @@ class Command(_Base):
 
     def migration_progress_callback(self, action: str, migration: Any = None, fake: bool = False) -> None:
         super().migration_progress_callback(action, migration, fake)
+        if action in ("apply_start", "apply_success"):
+            self._applying = migration if action == "apply_start" else None
         if action == "apply_start" and not fake and self._keeper:
             self._keeper.note_take_back(migration)
         if action == "apply_success" and not fake:
@@ -307,7 +330,15 @@ def _has_kept_to_drop(options: Mapping[str, Any]) -> bool:
     fleet = options.get("fleet")
     if is_partial or (fleet and not fleet.is_level):
         return False
-    return has_kept(connections[options["database"]]) or bool(fleet and fleet.leftovers.has_kept())
+    connection = connections[options["database"]]
+    if not (has_kept(connection) or (fleet and fleet.leftovers.has_kept())):
+        return False
+    return not (options.get("post_deploy") and _has_pending(connection))
+
+
+def _has_pending(connection: Any) -> bool:
+    executor = MigrationExecutor(connection)
+    return bool(executor.migration_plan(executor.loader.graph.leaf_nodes()))
 
 
 class _Waiter(Migrate):
