@@ -35,6 +35,8 @@ syzygy_library(syzygy_migration_rules page.cpp registry.cpp
   loses_data/copy_loses_writes.cpp loses_data/delete_everything.cpp loses_data/fill_loses_writes.cpp loses_data/late_update.cpp
   loses_data/one_way_copy.cpp loses_data/opened_before_drop.cpp loses_data/overwritten_writes.cpp loses_data/replaced_column.cpp
   loses_data/trigger_reads_copy.cpp loses_data/truncate.cpp
+  # Rules about secrets that a copy would keep
+  common/secrets.cpp loses_data/dropped_secret.cpp loses_data/overwritten_secret.cpp
   # Rules about statements of the old or the new release that fail
   fails_release/add_not_null_column.cpp fails_release/broad_cleanup.cpp fails_release/broken_trigger.cpp fails_release/change_type.cpp
   fails_release/changed_key_action.cpp fails_release/default_dropped_at_once.cpp fails_release/domain_constraint.cpp

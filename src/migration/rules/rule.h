@@ -163,8 +163,9 @@ struct Subject {
   std::vector<const Action*> enum_values = {};  // that earlier statements of the transaction have added
   bool row_security_off = false;  // set by an earlier statement of the file: hidden rows are then an error
   Orm orm = Orm::kUnknown;
-  bool staged_by_split = false;  // see is_staged_by_split()
-  bool rejects_null = false;     // see LintOptions
+  bool staged_by_split = false;               // see is_staged_by_split()
+  bool rejects_null = false;                  // see LintOptions
+  std::span<const Migration> preceding = {};  // in the directory, whether or not they are linted
 
   [[nodiscard]] const Statement& statement() const { return statements[index]; }
   [[nodiscard]] bool is_new(const ObjectName& object) const { return schema.is_new(object); }

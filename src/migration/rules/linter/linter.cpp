@@ -113,7 +113,8 @@ class File {
         rules_(rules) {}
 
   // `position` is the migration's index in the directory, and `earlier` migrations belong to the same release.
-  void lint(std::size_t position, std::size_t earlier, bool others_have_down) {
+  void lint(std::size_t position, std::size_t earlier, bool others_have_down,
+            std::span<const Migration> preceding = {}) {
     const std::size_t plan = options_.one_plan ? 1 : 0;
     position_ = position;
     const Script& script = migration_.up;
@@ -161,7 +162,8 @@ class File {
                     .assume_required = options_.assume_required,
                     .orm = orm_of(migration_, options_.orm),
                     .staged_by_split = is_staged_by_split(options_.dialect, migration_, options_.stages),
-                    .rejects_null = options_.rejects_null};
+                    .rejects_null = options_.rejects_null,
+                    .preceding = preceding};
     std::size_t begun = 0;  // statements
     Drops dropped;
     const Witness witness = [&](const Action& action, const Action& outer, std::size_t index,
@@ -851,7 +853,8 @@ LintReport lint(const std::vector<Migration>& migrations, const std::vector<bool
     if (options.one_plan && report.migrations == 0) replay_repeatables(options, known);
     if (report.migrations++ == 0 || !options.one_plan) release_from = first_part(migrations, i, options.dialect);
     const std::size_t found_before = report.findings.size();
-    File(migrations[i], options, known, report, rules).lint(i, i - release_from, others_have_down);
+    File(migrations[i], options, known, report, rules)
+        .lint(i, i - release_from, others_have_down, std::span(migrations).first(i));
     if (!options.one_plan) end_release(found_before);
   }
   if (options.one_plan) {

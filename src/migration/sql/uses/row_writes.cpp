@@ -1,5 +1,9 @@
 #include "migration/sql/uses/row_writes.h"
 
+#include <array>
+
+#include "base/text.h"
+
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -16,6 +20,19 @@ namespace syzygy::migration {
 namespace {
 
 constexpr int kCodeDepthMax = 5;  // of blocks and executed strings within each other
+
+// The words between the underscores of a function's name, as in sha256, pgp_sym_encrypt, or a project's hash_token.
+constexpr std::array<std::string_view, 17> kDigestWords = {
+    "md5",     "sha1",   "sha224", "sha256", "sha384", "sha512", "digest", "hmac",       "crypt",
+    "encrypt", "bcrypt", "scrypt", "argon2", "pbkdf2", "hash",   "pwhash", "generichash"};
+
+// Whether the token is the parenthesis of a call of such a function.
+bool opens_digest(const TokenList& tokens, std::size_t open) {
+  if (open == 0 || tokens[open].text != "(" || !tokens.is_name(open - 1)) return false;
+  const std::string name = "_" + to_lower(tokens.name(open - 1)) + "_";
+  return std::ranges::any_of(kDigestWords,
+                             [&](std::string_view word) { return name.contains("_" + std::string(word) + "_"); });
+}
 
 // The tokens from one semicolon to the next. In PL/pgSQL, a statement may follow IF ... THEN or FOR ... LOOP there.
 struct TokenRange {
@@ -234,11 +251,17 @@ class DataStatementReader {
                             is_reserved_word(name) &&
                             (range_.dialect == Dialect::kPostgres || part == Part::kCondition || is({"NULL"}));
     if (is_keyword) return;
+    const auto is_digest = [&](const Level& level) { return opens_digest(tokens_, level.open); };
+    const bool is_digested = part != Part::kCondition && std::ranges::any_of(levels_, is_digest);
     if (part != Part::kValue) {
+      if (is_digested) common_.digested.insert(name);
       (part == Part::kCondition ? condition_ : common_.columns).insert(std::move(name));
       return;
     }
-    for (std::size_t i = first_assigned_; i < writes_.size(); ++i) writes_[i].value.columns.insert(name);
+    for (std::size_t i = first_assigned_; i < writes_.size(); ++i) {
+      writes_[i].value.columns.insert(name);
+      if (is_digested) writes_[i].value.digested.insert(name);
+    }
   }
 
   [[nodiscard]] std::size_t offset_of(std::size_t token) const {
@@ -460,9 +483,14 @@ class CodeReader {
         column = tokens_.name(i - (tokens_[i - 2].is("SET") ? 3 : 1));
       if (!column || !tokens_.is_any(i, {"USING"})) continue;
       RowWrite write{RowWrite::Kind::kConvert, table, *std::exchange(column, std::nullopt), {.relations = {table}}};
+      int digest_depth = 0;  // of the outermost such call that is open
       for (++i; i < range_.end && (depth > 0 || tokens_[i].text != ","); ++i) {
         depth += tokens_.nesting(i);
-        if (range_.may_be_column(i)) write.value.columns.insert(tokens_.name(i));
+        if (depth < digest_depth) digest_depth = 0;
+        if (digest_depth == 0 && opens_digest(tokens_, i)) digest_depth = depth;
+        if (!range_.may_be_column(i)) continue;
+        write.value.columns.insert(tokens_.name(i));
+        if (digest_depth > 0) write.value.digested.insert(tokens_.name(i));
       }
       found_.writes.push_back(std::move(write));
     }
@@ -493,6 +521,12 @@ void NamesRead::add(const NamesRead& more) {
   whole.insert(more.whole.begin(), more.whole.end());
   keys.insert(more.keys.begin(), more.keys.end());
   has_trigger_row = has_trigger_row || more.has_trigger_row;
+  digested.insert(more.digested.begin(), more.digested.end());
+}
+
+bool may_digest(std::string_view code) {
+  const std::string lowered = to_lower(code);
+  return std::ranges::any_of(kDigestWords, [&](std::string_view word) { return lowered.contains(word); });
 }
 
 void RowWrites::add(const RowWrites& more) {

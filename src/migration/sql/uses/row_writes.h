@@ -24,6 +24,7 @@ struct NamesRead {
   std::set<ObjectName> whole = {};       // the relations of which it reads every column
   std::set<std::string> keys = {};       // the words of the strings that look like keys or paths of JSON
   bool has_trigger_row = false;          // it reads every column of NEW or OLD
+  std::set<std::string> digested = {};   // those of `columns` that it passes to a function that hashes or encrypts
 
   void add(const NamesRead& more);
 };
@@ -63,6 +64,9 @@ struct RowWrites {
 
   void add(const RowWrites& more);
 };
+
+// False if the code certainly has no NamesRead::digested. It is much faster than reading the code.
+bool may_digest(std::string_view code);
 
 // Includes the body of a DO block, and the strings that it executes.
 RowWrites row_writes_of(Dialect dialect, std::string_view statement);
