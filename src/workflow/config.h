@@ -73,9 +73,10 @@ struct Config {
   std::string pause_when;
 
   // Copies of dropped data; see KeepOptions in db/options.h.
-  Duration keep_dropped{0};  // 0: none are kept
+  Duration keep_dropped = std::chrono::days{7};  // 0: none are kept
   std::uint64_t keep_dropped_limit = std::uint64_t{1} << 30;
-  std::string keep_changed;  // "try", "require" or "off"; empty: not set, which means off
+  bool keep_dropped_limit_given = false;  // then a worker's replaces the one that a backfill was queued with
+  std::string keep_changed;               // "try", "require" or "off"; empty: not set, which means try
   std::vector<std::string> discard_dropped;
   std::vector<std::string> accept_data_loss;  // migrations; see pending/foreseen_losses.h
 
@@ -108,7 +109,7 @@ struct Config {
   // For the audit log.
   std::string reason;
   std::string actor;
-  int steps_format = 1;  // only in syzygy.toml: the migration::StepsFormat that `split` writes
+  int steps_format = 2;  // only in syzygy.toml: the migration::StepsFormat that `split` writes
 
   std::vector<std::string> repeatable;  // [FILE=]run or [FILE=]skip; see pending/repeatables.h
   bool application_given = false;       // then `dropped` sees only its copies

@@ -116,7 +116,7 @@ class Users:
 
 def _drop_without_copy(template: Users) -> dict[str, DropFigures]:
     with template.copy() as users:
-        return {"without a copy": users.measure(users.migrate)}
+        return {"without a copy": users.measure(lambda: users.migrate("--keep-dropped", "0"))}
 
 
 def _drop_and_restore(template: Users) -> dict[str, DropFigures]:

@@ -60,7 +60,7 @@ def _measure(users: Users, command: list[object]) -> UndoFigures:
 
 def _overwrite(template: Users) -> dict[str, UndoFigures]:
     with template.copy(BACKFILL) as users:
-        return {"backfill": _measure(users, users.migrate_command())}
+        return {"backfill": _measure(users, users.migrate_command("--keep-changed", "off"))}
 
 
 def _keep_and_restore(template: Users) -> dict[str, UndoFigures]:

@@ -45,6 +45,7 @@ std::string gap_lines(const std::string& migration, const std::vector<dropped::G
 
 std::string objects_text(const dropped::Copy& copy, std::string_view separator) {
   std::string objects = join_text(copy.objects(), separator);
+  if (copy.is_of_overwrite()) return "overwritten values of " + objects;
   if (!copy.is_change_log()) return objects;
   return objects.empty() ? "changed rows" : "changed rows of " + objects;
 }
@@ -122,7 +123,7 @@ Exit list_copies(const Context& context) {
   for (const dropped::Copy& copy : copies) rows.push_back(copy_json(copy));
   const std::string none = context.config.keep_dropped.count() > 0
                                ? "no copies of dropped data"
-                               : "no copies of dropped data; to keep them, write keep_dropped = \"7d\" in syzygy.toml";
+                               : "no copies of dropped data; none are kept, because keep_dropped is 0";
   const std::string gaps = join_text(copies, "", incompleteness_lines);
   const std::string table = context.settings.is_brief ? copies_summary(copies) : copies_table(copies);
   print_result(context.settings, {{"copies", rows}}, copies.empty() ? none : table + gaps);
@@ -186,6 +187,7 @@ Exit print_restore(const Context& context, const DroppedArgs& args, const workfl
   const dropped::RestoreForecast& counts = restored.forecast;
   const std::string& what = context.settings.is_brief ? args.name : counts.destination;
   std::string text = args.dry_run ? "nothing was changed (--dry-run)" : "restored " + what;
+  if (report.is_repetition) text = "nothing was changed, because " + what + " has been restored already";
   for (const std::string& note : restored.notes) text += "\n" + note;
   for (const std::string& advice : report.advice) text += "\n" + advice;
   if (dropped::Statements script = restored.not_recreated; !script.empty()) {
@@ -232,8 +234,7 @@ Exit restore_in_each_tenant(const Context& context, const TenantRules& rules, co
   });
   if (!skipped.empty() && args.into_existing) {
     context.reporter.info("skipped " + workflow::tenant_names_text(skipped) +
-                          ", where this restore was completed earlier. To repeat it, which also brings back what has "
-                          "been cleared or deleted since, pass --tenant NAME");
+                          ", where this restore was completed earlier");
   }
   if (exit && !without_copy.empty() && !args.into_existing && args.as.empty()) {
     context.reporter.warn(

@@ -44,12 +44,7 @@ std::string configuration_text(const migration::DetectedProject& project, const 
               ? toml_line("dialect", settings.dialect == migration::Dialect::kSqlite ? "sqlite" : "postgresql")
               : "") +
          "# split leaves each migration as it is, and writes a file of steps beside it.\n" +
-         toml_line("steps_files", true) + toml_line("steps_format", 2) +
-         (dialect_of(settings) == migration::Dialect::kPostgres
-              ? "# Keep a copy of what a migration drops, for syzygy dropped restore.\n" +
-                    toml_line("keep_dropped", "7d") + "# Also keep the rows that it overwrites or deletes.\n" +
-                    toml_line("keep_changed", "try")
-              : "");
+         toml_line("steps_files", true);
 }
 
 // Makes GitHub and GitLab show the steps files as generated. False if the attributes were not changed.

@@ -184,6 +184,10 @@ std::string complete_settings(Flags& flags, Settings& s, Arguments& arguments,
   if (std::string wrong = resolve_local(flags, s, arguments, environment); !wrong.empty()) return wrong;
   if (std::string wrong = resolve_deployment(flags, s, arguments); !wrong.empty()) return wrong;
   if (std::string wrong = resolve_tenants(flags, s, arguments); !wrong.empty()) return wrong;
+  // Only PostgreSQL keeps copies. Another database says so only to a project that has asked for them.
+  if (flags.origin("--keep-dropped") == Origin::kDefault && workflow::dialect_of(s) != migration::Dialect::kPostgres)
+    s.keep_dropped = Duration{0};
+  s.keep_dropped_limit_given = flags.origin("--keep-dropped-limit") != Origin::kDefault;
   return not_text(s, arguments);
 }
 
@@ -243,7 +247,8 @@ std::variant<Invocation, Ends> parse(int argc, const char* const* argv,
     return Ends{2, "syzygy: " + wrong};
   if (const std::string wrong = complete_settings(flags, s, arguments, environment); !wrong.empty())
     return Ends{2, "syzygy: " + wrong + help_hint(chosen)};
-  if (s.keep_changed == "require" && flags.has("--discard-dropped") && !workflow::keeps_changed_rows(s))
+  if (s.keep_changed == "require" && flags.has("--discard-dropped") && s.command != "backfill" &&
+      !workflow::keeps_changed_rows(s))
     return Ends{2,
                 "syzygy: --keep-changed require needs PostgreSQL and --keep-dropped, such as 7d" + help_hint(chosen)};
   return Invocation{std::move(s), std::move(arguments)};

@@ -43,6 +43,7 @@ void declare_backfill(CLI::App& app, Commands& commands, Settings& s) {
   run_flags->duration("--lock-patience", s.lock_patience,
                       "How long to keep trying a locked row or a lost database. 0: no limit [5m]");
   run_flags->text("--actor", s.actor, "Name to record for this worker [the current user]");
+  run_flags->list("--discard-dropped", s.discard_dropped, "Tables whose changed rows are not to be kept");
   add_backfill_limits(*run_flags, s);
   add_directory(*run_flags, s);
   run->footer(run->get_footer() + R"(

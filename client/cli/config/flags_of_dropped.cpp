@@ -6,11 +6,12 @@ namespace syzygy::cli {
 void add_keep_dropped(Flags& flags, Settings& s) {
   const Flags::Group group(flags, "Dropped data");
   flags.duration("--keep-dropped", s.keep_dropped,
-                 "Copy what a step drops, truncates or converts, and keep it for this long, e.g. 7d [0: no copies]");
+                 "Copy what a step drops, truncates or converts, and keep it for this long. 0: no copies [7d]");
   flags.size("--keep-dropped-limit", s.keep_dropped_limit, "A step whose copy would be larger does not run [1GB]");
   flags.one_of(
       "--keep-changed", s.keep_changed,
-      "Also keep the rows that a step overwrites or deletes. If that fails, try warns and require rolls back [off]",
+      "Also keep the rows that a step overwrites or deletes. Where they cannot be kept, as in a tool step, try warns "
+      "and require stops [try]",
       {"try", "require", "off"});
   flags.list("--discard-dropped", s.discard_dropped, "Tables or columns of which to keep no copy, e.g. users.fax");
 }
@@ -42,7 +43,7 @@ It needs no daemon, and shows the copies of every application. Without --databas
   restore->add_flag("--into-existing", args.into_existing,
                     "Fill a column that exists where it is NULL or has its constant default, or add rows to a table");
   restore->add_flag("--overwrite", args.overwrite,
-                    "With --into-existing, also replace a column's other values, such as those of DEFAULT now(). For a "
+                    "With --into-existing, also replace a column's other values, and keep a copy of them. For a "
                     "migration, also overwrite moved values whose source cannot return");
   restore->add_flag("--allow-outdated", args.allow_outdated,
                     "Restore a column whose values have moved to another, without the later writes");

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "db/quote.h"
 #include "migration/effects/operation_traits.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
@@ -66,6 +67,15 @@ void add_read_tables(const std::vector<std::string>& code, const migration::Anal
   }
 }
 
+// The server validates a foreign key with a query, and so would overlook an orphan that a policy hides.
+void add_validated_table(const migration::Action& action, db::RowAccess& access) {
+  const auto* const added = action.as<op::AddConstraint>();
+  if (added != nullptr && added->kind == migration::ConstraintKind::kForeignKey && !added->not_valid)
+    access.validated.emplace(db::quoted_name(action.object), "");
+  if (action.is<op::ValidateConstraint>() && migration::is_relation(action.object.kind))
+    access.validated.emplace(db::quoted_name(action.object), action.part);
+}
+
 bool catches_refusals(const std::string& body) {
   return std::ranges::any_of(migration::names_in(migration::Dialect::kPostgres, body), [](const std::string& word) {
     return word == "others" || word == "insufficient_privilege";
@@ -75,8 +85,10 @@ bool catches_refusals(const std::string& body) {
 }  // namespace
 
 std::optional<db::RowAccess> row_access(std::string_view statement, const migration::Analysis& analysis) {
-  if (migration::is_split_block(statement) && !has_action<op::Write>(analysis)) return std::nullopt;
   db::RowAccess access;
+  for (const migration::Action& action : analysis.actions) add_validated_table(action, access);
+  if (migration::is_split_block(statement) && !has_action<op::Write>(analysis))
+    return access.validated.empty() ? std::nullopt : std::optional(std::move(access));
   // Unlike runs_unknown_code(), this omits a call, whose routine the catalog shows, and an extension's scripts, which
   // do not know the application's tables.
   access.unknown = has_action<op::HiddenCode, op::Unknown>(analysis);
@@ -102,7 +114,7 @@ std::optional<db::RowAccess> row_access(std::string_view statement, const migrat
     add_read_tables({std::string(statement)}, analysis, access);
   }
   const bool may_skip = access.unknown || !access.read.empty() || !access.functions.empty() ||
-                        std::ranges::any_of(analysis.actions, writes_more);
+                        !access.validated.empty() || std::ranges::any_of(analysis.actions, writes_more);
   return may_skip ? std::optional(std::move(access)) : std::nullopt;
 }
 

@@ -223,8 +223,9 @@ struct BackfillWork {
   std::string who;
   Duration time_max = Duration::max();             // checked between batches
   std::vector<history::KnownStep> directory = {};  // needed only while another tool's table is kept
-  // Replaces the mode and the limit of a backfill that was queued with keep_changed.
-  std::optional<db::ChangeOptions> changes = std::nullopt;
+  // These replace the mode and the limit of a backfill that was queued with keep_changed.
+  std::optional<db::KeepChanged> keep_changed = std::nullopt;
+  std::optional<std::uint64_t> copy_bytes_max = std::nullopt;
 };
 
 enum class BackfillEnd : std::uint8_t {
@@ -368,7 +369,7 @@ class Target : public StepTarget {
   // REQUIRES: prepare(). Errors: STEP_APPLIED, STEP_RUNS.
   virtual Result<void> mark_applied(const history::RunInfo& run, const Step& step, std::string_view reason) = 0;
 
-  // Brings the captured table, or with options.records_ahead the kept one, to that goal, and returns what it changed.
+  // Brings the captured or kept table to that goal, and returns what it changed.
   // It needs no claim, because a release may have nothing but a deferred step. Idempotent.
   virtual Result<history::ListingChange> record_ahead(const std::vector<history::KnownStep>& directory,
                                                       const history::ListingGoal& goal, const std::string& who) = 0;
@@ -391,9 +392,10 @@ class Target : public StepTarget {
   // Whether the database is marked as a copy for `migrate --rehearse`. Costs no round trip.
   virtual bool is_rehearsal_copy() { return false; }
 
-  // Whether the database may have copies of dropped data from earlier runs. Costs no round trip.
+  // Whether the database may have copies of dropped data. Costs no round trip.
   virtual bool had_copies() = 0;
-  // Removes the keeping triggers that earlier runs have left. What it cannot remove is reported as a warning.
+  // Removes the keeping triggers that earlier runs have left, and the grants on copies that their sources no longer
+  // justify. A trigger that it cannot remove is reported as a warning.
   virtual void remove_keeping_triggers(const OnProgress& progress, const std::stop_token& stop) = 0;
   // Why the step could not keep its copies if it ran now. Only reads.
   virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,

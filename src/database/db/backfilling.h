@@ -70,6 +70,12 @@ class Backfilling {
 
   // Deferred. Grants on one of Syzygy's tables what each role may do with another.
   virtual Sql<void> copy_privileges(const std::string& from, const std::string& to) = 0;
+  // Deferred. The roles that only read one of Syzygy's tables, and cannot read `source`, keep just these columns of it.
+  // All are SQL. It does nothing unless this role owns the table.
+  virtual Sql<void> limit_readers(const std::string& /*table*/, const std::string& /*columns*/,
+                                  const std::string& /*source*/) {
+    return {};
+  }
 };
 
 }  // namespace syzygy::db

@@ -111,8 +111,10 @@ struct RowAccess {
   std::set<std::string> inserted;
   std::set<std::string> functions;
   std::set<std::string> schemas;  // that qualify any of these names
-  bool unknown = false;           // it may reach any table, as dynamic SQL does
-  bool catches_errors = false;    // it may continue after the server has refused a query
+  // The tables, as SQL, on which it may validate a foreign key, each with the constraint's name unless it adds that.
+  std::set<std::pair<std::string, std::string>> validated;
+  bool unknown = false;         // it may reach any table, as dynamic SQL does
+  bool catches_errors = false;  // it may continue after the server has refused a query
 
   bool operator==(const RowAccess&) const = default;
 };

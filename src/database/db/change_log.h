@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -41,8 +42,17 @@ struct ChangeForecast {
 
 // Changes that were not kept.
 struct ChangeGap {
+  enum class Cause : std::uint8_t { kOther, kLock, kLimit };
+
   std::string table;   // empty: any table
   std::string reason;  // a clause
+  Cause cause = Cause::kOther;
+};
+
+// Why a transaction was rolled back.
+struct RefusedGaps {
+  std::vector<ChangeGap> gaps;
+  std::uint64_t bytes = 0;  // of the whole copy, if a sample has shown that
 };
 
 struct KeptChanges {
@@ -68,8 +78,15 @@ struct OpenChangeLog {
 struct ChangeWatch {
   enum class Phase : std::uint8_t { kBegin, kCheckpoint, kEnd };
 
-  std::string log;                                // empty: none is open
-  std::map<std::string, SqlError::Kind> excused;  // by OID: the tables that could not be armed
+  // The transaction changes one row in `scale`, to find out whether all of them would fit into `bytes_max`.
+  struct Sample {
+    double scale = 1;
+    std::uint64_t bytes_max = 0;
+  };
+
+  std::string log;                          // empty: none is open
+  std::map<std::string, SqlError> excused;  // by OID: why a table was not armed
+  std::optional<Sample> sample;
   bool refuses_gaps = false;
   bool may_rerun = true;
   bool is_batch = false;
@@ -78,8 +95,8 @@ struct ChangeWatch {
 class ChangeLog {
  public:
   // The states with which watch() fails.
-  static constexpr std::string_view kUnarmed = "SY004";  // SqlError::unkept is for tables_in()
-  static constexpr std::string_view kGapRefused = "SY005";
+  static constexpr std::string_view kUnarmed = "SY004";     // SqlError::unkept is for tables_in()
+  static constexpr std::string_view kGapRefused = "SY005";  // and for gaps_in()
   static constexpr std::array<std::string_view, 3> kClosed{"42883", "42P01", "3F000"};  // by another process
 
   ChangeLog(Connection& db, const TargetOptions& options) : db_(db), options_(options) {}
@@ -87,12 +104,14 @@ class ChangeLog {
   // Only reads. `code` is searched for more writes.
   Sql<ChangeForecast> forecast(const std::set<TableWrite>& writes, const std::vector<std::string>& code);
   static std::vector<ChangedTable> tables_in(const std::string& unkept);
+  static RefusedGaps gaps_in(const std::string& unkept);
 
-  // Returns the log's name.
-  Sql<std::string> open(const Step& step, const ChangeOptions& keep, bool resumes);
+  // Returns the log's name. A new log is granted to the roles that can read all of `tables`.
+  Sql<std::string> open(const Step& step, const ChangeOptions& keep, bool resumes,
+                        const std::vector<ChangedTable>& tables);
   // Deferred. Tells a restore which columns the step's statements name.
   Sql<void> note_reads(const std::string& log, const std::vector<std::string_view>& statements);
-  // Deferred. The part of arming a table that needs no lock on it.
+  // Deferred. The part of arming a table that needs no lock on it. It fails for one in KeepOptions::discard.
   Sql<void> prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh);
   // Deferred. Takes SHARE ROW EXCLUSIVE.
   Sql<void> arm(const std::string& log, const ChangedTable& table);
@@ -109,6 +128,8 @@ class ChangeLog {
   Sql<void> drop_idle_triggers();
   Sql<KeptChanges> close(const std::string& log, bool is_finished);
   Sql<std::vector<OpenChangeLog>> open_logs();
+  // Deferred. Revokes the application's logs and copies from the roles that can no longer read their sources.
+  Sql<void> review_readers();
 
  private:
   Connection& db_;

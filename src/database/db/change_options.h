@@ -11,8 +11,8 @@ namespace syzygy::db {
 
 enum class KeepChanged : std::uint8_t {
   kOff,
-  kTry,      // a gap is reported
-  kRequire,  // a gap rolls back the step or batch
+  kTry,      // a gap is reported, but one for a lock or the size limit rolls back the step or batch
+  kRequire,  // any gap does
 };
 
 // A column that the release has added, whose NULLs are not worth keeping.

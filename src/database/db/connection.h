@@ -54,6 +54,7 @@ struct SqlError {
   bool rows_filtered = false;                   // refused, because row-level security would have filtered its rows
   std::string unkept = {};                      // what Keeping::check_losses() has found
   std::string vacuumed_table = {};              // as in StatementStatus, if the statement was seen to wait there
+  std::string without_rows = {};  // a form of PostgreSQL's message that quotes no row; empty if it sent none
 };
 
 template <class T>

@@ -70,8 +70,10 @@ class Keeping {
  public:
   virtual ~Keeping() = default;
 
-  // Whether the database had the schema of the copies when this session began. Needs no transaction or round trip.
+  // Whether the database had the schema of the copies when this session began, or note_copy() was called since. Needs
+  // no transaction or round trip.
   [[nodiscard]] virtual bool had_copies() const = 0;
+  virtual void note_copy() = 0;
 
   // Deferred. Replaces the search path until the transaction ends.
   virtual Sql<void> prepare() = 0;
@@ -81,7 +83,8 @@ class Keeping {
   // Blocks no query. nullopt: there is no value to keep. ErrorClass::kCopyTooLarge if it would exceed its limit.
   virtual Sql<std::optional<TakenCopy>> take_copy(const PlannedCopy& copy, const Step& step,
                                                   const RunOptions& options) = 0;
-  // Deferred. Removes the application's copies whose original is untouched. REQUIRES: the fence.
+  // Deferred. Removes the application's copies whose original is untouched, and revokes the others from the roles that
+  // can no longer read their sources. REQUIRES: the fence.
   virtual Sql<void> remove_unused_copies() = 0;
 
   // ---- in the step's own transaction, without prepare()

@@ -88,7 +88,9 @@ struct TargetOptions {
   migration::CommandFlags command_flags = {};  // for the commands that messages suggest
   std::optional<NewTable> new_table = std::nullopt;
   std::optional<migration::ToolTable> captured_table = std::nullopt;  // that the directory's records name
-  bool records_ahead = false;  // deferred steps are listed in a kept table too, as they always are in that one
+  // Whether deferred steps are listed in a kept table too, as they always are in that one. nullopt: the history
+  // decides; see Snapshot::records_ahead_by_default.
+  std::optional<bool> records_ahead = std::nullopt;
   // Returns the tool's exit code. An error means that it was not asked to migrate.
   std::function<Result<int>(const ToolRun&)> run_tool = {};
   bool reads_only = false;  // errors then advise no privilege to write

@@ -15,6 +15,6 @@ set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
 
 syzygy_library(syzygy_dropped
   column_restore.cpp copies.cpp definitions.cpp description.cpp destination.cpp filler.cpp lookup.cpp restore.cpp session.cpp table_restore.cpp
-  protection.cpp differences.cpp kept_rows.cpp references.cpp new_table.cpp changes/blocks.cpp changes/findings.cpp
+  protection.cpp differences.cpp kept_rows.cpp references.cpp new_table.cpp overwritten.cpp changes/blocks.cpp changes/findings.cpp
   changes/restore.cpp changes/surroundings.cpp ${embedded})
 target_link_libraries(syzygy_dropped PUBLIC syzygy_db_postgres PRIVATE Boost::json fmt::fmt)

@@ -15,6 +15,7 @@
 #include "dropped/destination.h"
 #include "dropped/differences.h"
 #include "dropped/filler.h"
+#include "dropped/overwritten.h"
 #include "dropped/protection.h"
 #include "dropped/references.h"
 
@@ -50,6 +51,12 @@ constexpr std::string_view kCountQuery = R"sql(select /* syzygy */ count(*) filt
   (select count(*) from {table}) - count(syzygy_live), count(*) filter (where syzygy_live and {differs} and not ({has_parents})),
   count(*) filter (where syzygy_live and {has_value} and not ({differs}))
 from {copy} kept left join (select true as syzygy_live, * from {table}) live on {key})sql";
+
+// The lock returns each row's latest version, and keeps it until the update.
+constexpr std::string_view kKeepingUpdate = R"sql(with /* syzygy */ replaced as materialized (
+  select kept.ctid as syzygy_place, {values} from {table} live, {copy} kept where {key} and {rows} for no key update of live),
+saved as (insert into {overwritten} select {columns} from replaced)
+update {table} live set {column} = {value} from replaced, {copy} kept where kept.ctid = replaced.syzygy_place and {key})sql";
 
 std::string is_identical(const std::string& left, const std::string& right) {
   return fmt::format("pg_catalog.record_image_eq(row({}), row({}))", left, right);
@@ -327,13 +334,37 @@ class ColumnRestore {
 
   Result<void> fill(bool skips_triggers, const RestoreObserver& observer) {
     if (!restored_.forecast.resumes) SYZYGY_TRY(filler_.start([&] { return add_column(); }));
+    std::optional<Copy> overwritten;
+    if (fills_existing_ && options_.overwrites && session_.options().keep.time.count() > 0)
+      overwritten = SYZYGY_TRY(open_overwritten(session_, copies_, copy_, table_, target_, restored_.forecast.resumes));
     const auto update = [&](Pages pages) {
+      if (overwritten) return keeping_update(*overwritten, pages);
       return fmt::format("update /* syzygy */ {} live set {} = {} from {} kept where {} and {} and {}", table_.rows_sql,
                          db::quoted_identifier(target_.name), value(), copy_.sql(), key_, writes(),
                          pages.has_row("kept"));
     };
     SYZYGY_TRY(filler_.fill({.statement = update, .skips_triggers = skips_triggers}, observer));
+    if (overwritten) SYZYGY_TRY(mention(*overwritten));
     return filler_.finish([&] { return fills_existing_ ? db::Sql<void>{} : publish(); });
+  }
+
+  [[nodiscard]] std::string keeping_update(const Copy& overwritten, Pages pages) const {
+    const auto quoted = [](const KeptColumn& column) { return db::quoted_identifier(column.name); };
+    return fmt::format(kKeepingUpdate, fmt::arg("table", table_.rows_sql), fmt::arg("copy", copy_.sql()),
+                       fmt::arg("key", key_), fmt::arg("rows", writes() + " and " + pages.has_row("kept")),
+                       fmt::arg("overwritten", overwritten.sql()), fmt::arg("values", overwritten_values(overwritten)),
+                       fmt::arg("columns", join_text(overwritten.columns, ", ", quoted)),
+                       fmt::arg("column", db::quoted_identifier(target_.name)), fmt::arg("value", value()));
+  }
+
+  Result<void> mention(const Copy& overwritten) {
+    const std::uint64_t rows = SYZYGY_TRY(close_overwritten(session_, overwritten));
+    if (rows == 0) return {};
+    restored_.notes.push_back(fmt::format(
+        "Values that were replaced, and are kept in a copy: {}. To put them back, run: syzygy dropped restore {} "
+        "--into-existing --overwrite{}",
+        rows, for_shell(overwritten.name), session_.options().command_flags.database));
+    return {};
   }
 
   // The old release expects a value in every row of a required column, so the newer rows get the default.

@@ -102,7 +102,7 @@ Result<std::vector<Copy>> list_copies(CopySession& session, const std::string& a
     copy->storage = row[3];
     copy->bytes = std::strtoull(row[4].c_str(), nullptr, 10);
     if (row[6] == "t" && copy->state == Copy::State::kKept) copy->state = Copy::State::kUnused;
-    const bool had_rows = !copy->is_change_log() || copy->rows > 0;
+    const bool had_rows = !(copy->is_change_log() || copy->is_of_overwrite()) || copy->rows > 0;
     if (row[5] == "t" && had_rows && copy->state != Copy::State::kUnused) copy->state = Copy::State::kLost;
     copies.push_back(std::move(*copy));
   }
@@ -186,6 +186,11 @@ db::Sql<void> write_completed(CopySession& session, const Copy& copy, const Comp
 db::Sql<void> write_missing_rows(CopySession& session, const Copy& log, std::uint64_t rows) {
   return replace_description(
       session, log, fmt::format("{} || pg_catalog.jsonb_build_object('missing_rows', {})", description_sql(log), rows));
+}
+
+db::Sql<void> write_row_count(CopySession& session, const Copy& copy, std::uint64_t rows) {
+  return replace_description(
+      session, copy, fmt::format("{} || pg_catalog.jsonb_build_object('rows', {})", description_sql(copy), rows));
 }
 
 // Every version expires a copy by this field.

@@ -41,6 +41,8 @@ db::Sql<void> write_mark(CopySession& session, const Copy& copy, const std::opti
 db::Sql<void> write_completed(CopySession& session, const Copy& copy, const CompletedRestore& completed);
 // Deferred. Sets Copy::missing_rows.
 db::Sql<void> write_missing_rows(CopySession& session, const Copy& log, std::uint64_t rows);
+// Deferred. Sets Copy::rows.
+db::Sql<void> write_row_count(CopySession& session, const Copy& copy, std::uint64_t rows);
 // Keeps a change log for its whole retention from now on, and returns its new expiry.
 db::Sql<Instant> restart_retention(CopySession& session, const Copy& log);
 // Drops the table or column that copy.restore was filling, unless that existed before, or its working tables.

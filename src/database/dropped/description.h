@@ -130,7 +130,7 @@ struct Copy {
   std::string application;
   std::string migration;  // the ID of the step
   bool by_revert = false;
-  std::string loss;  // drop, truncate, convert, change, or replace for new storage of an unknown cause
+  std::string loss;  // drop, truncate, convert, change, overwrite, or replace for new storage of an unknown cause
   std::uint64_t rows = 0;
   Instant copied_at;
   Instant expires_at;
@@ -173,6 +173,8 @@ struct Copy {
   std::uint64_t missing_rows = 0;  // of a change log: those that its last restore left deleted, or behind an obstacle
 
   [[nodiscard]] bool is_change_log() const { return loss == "change"; }
+  // It has the values that `restore --overwrite` has replaced, and is chosen only by its own name.
+  [[nodiscard]] bool is_of_overwrite() const { return loss == "overwrite"; }
   [[nodiscard]] const KeptColumn* column(std::string_view column_name) const;
   [[nodiscard]] std::vector<const KeptColumn*> key_columns() const;
   // The one column whose values it has by key; nullptr if it has whole rows.

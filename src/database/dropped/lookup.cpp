@@ -36,6 +36,7 @@ bool is_own_name(const Copy& copy, const std::string& name) {
 std::optional<Candidate> candidate_of(const Copy& copy, const std::string& name, Purpose purpose) {
   if (copy.is_change_log()) return std::nullopt;
   if (is_own_name(copy, name)) return Candidate{Match::kExact, {&copy, copy.only_column()}};
+  if (copy.is_of_overwrite()) return std::nullopt;
   Candidate found;
   std::optional<Chosen> chosen = below(copy, copy.name, name);
   if (!chosen) chosen = below(copy, copy.schema + "." + copy.table, name);

@@ -25,7 +25,8 @@ std::optional<Duration> BackfillRecord::time_left() const {
 }
 
 migration::IncompleteBackfill BackfillRecord::for_planner() const {
-  return {step, statement, key, background, !position.empty(), control == BackfillControl::kCancel, edit_accepted};
+  return {step,         statement, key, background, done > 0 || !position.empty(), control == BackfillControl::kCancel,
+          edit_accepted};
 }
 
 std::string_view to_string(BackfillState state) {

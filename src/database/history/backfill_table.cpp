@@ -28,10 +28,12 @@ constexpr const char* kBackfillLayout = R"(create table if not exists {schema}ba
   error text not null default '', started_at {at} not null, at {at} not null,
   primary key (application, key)))";
 
+// Every reader may see these.
 constexpr const char* kBackfillColumns =
     "step, direction, stage, content, name, round, token, background, table_name, statement, settings, key_columns, "
-    "last_key, position, done, total, rate, control, edit_accepted, changed_by, reason, revision, incarnation, worker, "
+    "done, total, rate, control, edit_accepted, changed_by, reason, revision, incarnation, worker, "
     "lease_ms, throttle, detail, warning, error";
+constexpr const char* kCursorColumns = "last_key, position";
 
 // The enumerator up to `last` whose name is `text`; `last` if there is none.
 template <class Enum, class Name>
@@ -42,7 +44,7 @@ Enum enumerator_named(const std::string& text, Enum last, Name name_of_one) {
   return last;
 }
 
-// The row has kBackfillColumns, then the idle time, the age, and whether the step has a mark.
+// The row has kBackfillColumns and kCursorColumns, then the idle time, the age, and whether the step has a mark.
 BackfillRecord backfill_from(const db::Row& row) {
   auto column = row.begin();
   const auto text = [&]() -> const std::string& { return *column++; };
@@ -63,8 +65,6 @@ BackfillRecord backfill_from(const db::Row& row) {
   record.statement = text();
   record.settings = text();
   record.key = migration::names_in(migration::Dialect::kPostgres, text());
-  record.last_key = text();
-  record.position = text();
   record.done = number();
   record.total = number();
   record.rate = number();
@@ -80,6 +80,8 @@ BackfillRecord backfill_from(const db::Row& row) {
   record.throttle.detail = text();
   record.throttle.warning = text();
   record.error = text();
+  record.last_key = text();
+  record.position = text();
   record.idle = duration();
   record.age = duration();
   record.complete = number() == 0;
@@ -108,15 +110,18 @@ std::string BackfillTable::has_mark() const {
          " m where m.application = b.application and m.key = b.key and m.round = '')";
 }
 
-db::Sql<std::vector<BackfillRecord>> BackfillTable::all() {
+db::Sql<std::vector<BackfillRecord>> BackfillTable::all() { return read("'', ''"); }
+
+db::Sql<std::vector<BackfillRecord>> BackfillTable::read(const std::string& cursor) {
   const std::string now = db_.millis(db_.now());
-  const auto rows = SYZYGY_TRY(db_.query(
-      std::string("select ") + kBackfillColumns + ", " + now + " - " + db_.millis("at") + ", " + now + " - " +
-          db_.millis("started_at") + ", case when " + has_mark() + " then 1 else 0 end from " + db_.table("backfill") +
-          " b where application = $1 and (" + has_mark() + " or exists (select 1 from " + db_.table("history") +
-          " h where h.application = b.application and h.key = b.key and h.direction = b.direction and "
-          "h.direction = 'up' and h.content = b.content and h.reverted_by is null))",
-      {application_}));
+  const auto rows = SYZYGY_TRY(
+      db_.query(std::string("select ") + kBackfillColumns + ", " + cursor + ", " + now + " - " + db_.millis("at") +
+                    ", " + now + " - " + db_.millis("started_at") + ", case when " + has_mark() +
+                    " then 1 else 0 end from " + db_.table("backfill") + " b where application = $1 and (" +
+                    has_mark() + " or exists (select 1 from " + db_.table("history") +
+                    " h where h.application = b.application and h.key = b.key and h.direction = b.direction and "
+                    "h.direction = 'up' and h.content = b.content and h.reverted_by is null))",
+                {application_}));
   std::vector<BackfillRecord> records;
   for (const db::Row& row : rows) records.push_back(backfill_from(row));
   std::ranges::sort(records, [](const BackfillRecord& one, const BackfillRecord& other) {
@@ -126,11 +131,33 @@ db::Sql<std::vector<BackfillRecord>> BackfillTable::all() {
 }
 
 db::Sql<std::optional<BackfillRecord>> BackfillTable::incomplete(const StepId& id) {
-  auto records = SYZYGY_TRY(all());
+  auto records = SYZYGY_TRY(read(kCursorColumns));
   for (BackfillRecord& record : records) {
     if (same_id(record.step.id, id) && !record.complete) return std::move(record);
   }
   return std::nullopt;
+}
+
+void BackfillTable::hide_cursor(const BackfillRecord& record) {
+  if (record.key.empty() || db_.backfilling().dialect() != migration::Dialect::kPostgres) return;
+  auto done = db_.begin_write();
+  if (done) done = db_.backfilling().apply_settings(record.settings, false);
+  const std::string others = std::string("application, key, started_at, at, ") + kBackfillColumns;
+  if (done) done = db_.backfilling().limit_readers(db_.table("backfill"), others, record.table);
+  if (done) done = db_.commit_unflushed({});
+  if (!done) db_.rollback();
+}
+
+void BackfillTable::forget_cursors() {
+  auto done = db_.begin_write();
+  if (done) {
+    done = db_.write({"update " + db_.table("backfill") +
+                          " as b set last_key = '', position = '' where application = $1 and last_key <> '' and not " +
+                          has_mark(),
+                      {application_}});
+  }
+  if (done) done = db_.commit_unflushed({});
+  if (!done) db_.rollback();
 }
 
 db::Query BackfillTable::row_where(const StepId& id, const std::string& condition,

@@ -26,8 +26,14 @@ class BackfillTable {
   db::Sql<void> create();
 
   // ---- the rest REQUIRES that the table exists
-  db::Sql<std::vector<BackfillRecord>> all();  // in the order of their ids
-  db::Sql<std::optional<BackfillRecord>> incomplete(const StepId& id);
+  // In the order of their ids, and without their cursors, which a reader may be unable to see.
+  db::Sql<std::vector<BackfillRecord>> all();
+  db::Sql<std::optional<BackfillRecord>> incomplete(const StepId& id);  // with its cursor
+
+  // A cursor is a row's key. These two are transactions of their own, and best effort. The first takes the cursors away
+  // from the readers that cannot read this backfill's table, and the second clears those of complete backfills.
+  void hide_cursor(const BackfillRecord& record);
+  void forget_cursors();
 
   // Locks the row, and requires that the backfill is incomplete and still has the revision of `seen`.
   db::Sql<void> require_revision(const BackfillRecord& seen);
@@ -51,6 +57,7 @@ class BackfillTable {
  private:
   using Columns = std::vector<std::pair<std::string_view, std::string>>;  // name and value
 
+  db::Sql<std::vector<BackfillRecord>> read(const std::string& cursor);  // a select list for last_key and position
   [[nodiscard]] std::string has_mark() const;
   // `condition` is about the row `b`, and its parameters begin at $3.
   [[nodiscard]] db::Query row_where(const StepId& id, const std::string& condition,

@@ -1,5 +1,7 @@
 #include "history/ledger.h"
 
+#include "history/record_ahead.h"
+
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -206,6 +208,10 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
                          {application_}});
       queries.push_back({compare_tables_sql(*visibility), {application_}});
     }
+    queries.push_back(
+        {"select what, step from " + t("audit") + " where application = $1 and what in ($2, $3, $4) order by seq + 0",
+         {application_, std::string(kRecordedAhead), std::string(kRecordRemoved),
+          std::string(kRecordsAheadByDefault)}});
     queries.push_back({"select what from " + t("audit") +
                            " where application = $1 and what in ($2, 'rebind') order by seq + 0 desc limit 1",
                        {application_, std::string(kLeadEntry)}});
@@ -227,6 +233,8 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
   contents.fence = fence_from(rows[2]);
   if (!contents.fence) return contents;
   contents.leads_tenants = !rows.back().empty() && rows.back()[0][0] == kLeadEntry;
+  for (const db::Row& row : rows[rows.size() - 2])
+    contents.listings.push_back({row[0], StepId{row[1]}, "", "", "", Instant{}, Token{}});
   contents.applied = applied_from(rows[3]);
   contents.recent = recent_from(rows[4]);
   contents.begun = begun_from(rows[5]);
@@ -474,8 +482,8 @@ db::Sql<std::vector<HistoryEntry>> Ledger::history() {
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::audit() {
-  return read_audit("what not in ('" + std::string(kDeploymentEntry) + "', " + kSchemaRow + ", " + kTablesRow +
-                    ") order by seq");
+  return read_audit("what not in ('" + std::string(kDeploymentEntry) + "', '" + std::string(kRecordsAheadByDefault) +
+                    "', " + kSchemaRow + ", " + kTablesRow + ") order by seq");
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::deployments() {
@@ -691,6 +699,11 @@ db::Sql<void> Ledger::mark_first_deployment(const RunInfo& run) {
                    "cast($4 as bigint), " +
                    db_.now() + " where not exists (" + first_deployment_sql() + ")",
                {application_, std::string(kFirstDeployment), run.who, text_of(run.token)});
+}
+
+db::Sql<void> Ledger::write_records_ahead_by_default() {
+  return write_audit({std::string(kRecordsAheadByDefault), StepId{},
+                      "deferred migrations are listed in the tool's table", "syzygy", "", Instant{}, Token{}});
 }
 
 db::Sql<void> Ledger::write_audit(const AuditEntry& entry) {

@@ -84,6 +84,7 @@ class Ledger {
     std::string restored_schema;
     bool tables_unrecorded = false;
     bool leads_tenants = false;
+    std::vector<AuditEntry> listings;  // the entries of record_ahead.h, with only `what` and `step`
     db::Rows also;
   };
   // Everything that a plan needs, and the rows of `also`, in one round trip. REQUIRES: a transaction, but no version().
@@ -133,6 +134,7 @@ class Ledger {
   // fence row.
   db::Sql<void> write_tables(std::string_view who);
   db::Sql<void> write_audit(const AuditEntry& entry);
+  db::Sql<void> write_records_ahead_by_default();
   // A first deployment that applies both stages has begun, and no round has succeeded since.
   db::Sql<bool> first_deployment_in_progress();
   db::Sql<void> mark_first_deployment(const RunInfo& run);  // once

@@ -21,6 +21,11 @@ namespace syzygy::history {
 
 inline constexpr std::string_view kRecordedAhead = "record-ahead";
 inline constexpr std::string_view kRecordRemoved = "record-removed";
+inline constexpr std::string_view kRecordRewritten = "record-rewritten";
+// Written when a kept table is created or first adopted. Without migrates_at_startup, 0.8.0 takes a row that is
+// recorded ahead for one that the tool has applied, so a history that it may still use gets such rows only with that
+// setting.
+inline constexpr std::string_view kRecordsAheadByDefault = "records-ahead";
 
 // For Snapshot::recorded_ahead.
 std::vector<StepId> recorded_ahead_in(const std::vector<AuditEntry>& audit);
@@ -50,13 +55,19 @@ struct ListingGoal {
   // Those of them that a plan has deferred. A kept table gets no others, because a baseline replaces some steps.
   std::vector<StepId> deferred = {};
   bool begins = false;  // the last of them is about to run, and so passes a pending tool step as an applied one does
+  // The migrations whose rows in a kept table are to have the directory's checksum, which a correction may have
+  // changed.
+  std::vector<StepId> unfinished = {};
 };
 
 struct ListingChange {
   std::string table = {};  // for messages
   std::vector<db::Query> queries = {};
-  std::vector<StepId> recorded = {};  // ahead
-  std::vector<StepId> removed = {};   // of those that were recorded ahead
+  std::vector<StepId> recorded = {};   // ahead
+  std::vector<StepId> removed = {};    // of those that were recorded ahead
+  std::vector<StepId> rewritten = {};  // with another checksum
+  std::vector<StepId> exposed =
+      {};  // deferred, but not recorded, because neither the project nor its history asks for it
 
   [[nodiscard]] bool empty() const { return queries.empty() && recorded.empty() && removed.empty(); }
 };

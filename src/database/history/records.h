@@ -176,8 +176,9 @@ struct Snapshot {
   // The steps that Syzygy has listed in another tool's table before applying them (record_ahead.h). They may have been
   // applied since.
   std::vector<StepId> recorded_ahead = {};
-  bool tables_unrecorded = false;  // a restore of the schema might go unnoticed until Target::record_tables()
-  bool leads_tenants = false;      // see kLeadEntry
+  bool records_ahead_by_default = false;  // see kRecordsAheadByDefault
+  bool tables_unrecorded = false;         // a restore of the schema might go unnoticed until Target::record_tables()
+  bool leads_tenants = false;             // see kLeadEntry
 
   // It has no history, and no table, type or function of any application.
   [[nodiscard]] bool is_of_empty_database() const {

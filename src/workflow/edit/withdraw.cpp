@@ -201,11 +201,6 @@ void warn_of_tool(const Context& context, bool in_drizzle_snapshot) {
         "that undoes them; replace its SQL with " +
         std::string(migration::kWithdrawnSql));
   }
-  if (context.config.migrates_at_startup == true) {
-    context.reporter.warn(
-        "the tool's history may list the earlier checksum as recorded ahead. If the tool verifies checksums at "
-        "start-up, update it before you deploy, as with flyway repair");
-  }
 }
 
 }  // namespace

@@ -49,7 +49,7 @@ db::TargetOptions target_options(const Context& context, Reach reach) {
   options.replicas = config.replicas;
   options.password_command = config.password_command;
   options.quit = context.quit;
-  options.records_ahead = config.migrates_at_startup.value_or(false);
+  options.records_ahead = config.migrates_at_startup;
   options.is_tenant_schema = config.lead != nullptr && config.application != config.lead->application;
   options.reads_only = reach == Reach::kToRead;
   if (reach == Reach::kWithRetries) {
@@ -419,6 +419,11 @@ Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
 Result<CurrentPlan> Migrations::plan_for(history::Snapshot snapshot) {
   SYZYGY_TRY(accept_history(snapshot));
   auto made = SYZYGY_TRY(plan(snapshot, options_.command_flags));
+  const auto is_queued = [](const migration::PlannedStep& step) { return step.backfill && step.backfill->background; };
+  has_deferred_ = has_deferred_ || !made.held_back.empty() || !made.waiting.empty() || !snapshot.backfills.empty() ||
+                  std::ranges::any_of(made.steps, is_queued);
+  may_keep_table_ = std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept) || may_keep_table_ ||
+                    (snapshot.applied.empty() && options_.new_table);
   return CurrentPlan{std::move(snapshot), std::move(made)};
 }
 

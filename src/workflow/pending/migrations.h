@@ -118,8 +118,12 @@ class Migrations {
   [[nodiscard]] std::vector<migration::Migration> take_directory() && { return std::move(directory_); }
   [[nodiscard]] const DefaultSchemaCheck& default_schema() const { return default_schema_; }
   [[nodiscard]] Repeatables& repeatables() { return *repeatables_; }
-  // Whether deferred steps are listed in the history of the directory's own tool.
-  [[nodiscard]] bool records_ahead() const { return options_.captured_table || options_.records_ahead; }
+  // Whether a plan has left something for a later run, or for a worker.
+  [[nodiscard]] bool has_deferred() const { return has_deferred_; }
+  // False if nothing can be due in the history of the directory's own tool; see history/record_ahead.h.
+  [[nodiscard]] bool may_record_ahead() const {
+    return options_.captured_table || options_.records_ahead == true || (has_deferred_ && may_keep_table_);
+  }
   // The checks of a plan that is about to be applied.
   [[nodiscard]] Result<void> check_applicable(const migration::MigrationPlan& plan);
   [[nodiscard]] Result<void> check_java(const history::Snapshot& snapshot) const;  // see pending_java.h
@@ -151,6 +155,8 @@ class Migrations {
   std::optional<StepId> lacked_from_;
   bool history_empty_ = false;  // when it was last read
   bool local_ = false;
+  bool has_deferred_ = false;
+  bool may_keep_table_ = false;     // of another tool
   bool corrected_ = false;          // the last snapshot had a harmless correction
   bool tables_unrecorded_ = false;  // as in the last snapshot
 };

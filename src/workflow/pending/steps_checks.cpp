@@ -1,5 +1,8 @@
 #include "workflow/pending/steps_checks.h"
 
+#include "migration/rules/rules.h"
+#include "workflow/keep_changed.h"
+
 #include <filesystem>
 #include <utility>
 
@@ -121,6 +124,9 @@ Result<std::map<std::string, migration::Severity>> chosen_severities(const Confi
     chosen[std::string(rule->id)] = *severity;
     return {};
   };
+  // These ask about copies.
+  if (config.keep_dropped.count() == 0) chosen.emplace(migration::kDroppedSecret.id, migration::Severity::kOff);
+  if (!keeps_changed_rows(config)) chosen.emplace(migration::kOverwrittenSecret.id, migration::Severity::kOff);
   for (const auto& [name, level] : config.lint_severities) SYZYGY_TRY(set(name, level));
   for (const std::string& given : flags) {
     const auto equals = given.find('=');

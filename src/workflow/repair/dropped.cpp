@@ -73,7 +73,7 @@ CopyOrigin origin_of_copy(const Context& context, const dropped::Copy& copy) {
 
 std::vector<std::string> advice_after(const Context& context, const dropped::Copy& copy,
                                       const DroppedOptions& options) {
-  if (copy.by_revert || !options.as.empty()) return {};
+  if (copy.by_revert || copy.is_of_overwrite() || !options.as.empty()) return {};
   const std::string id = escape_controls(migration::migration_id(StepId{copy.migration}).value);
   const auto [applied, is_of_django] = origin_of_copy(context, copy);
   const migration::CommandFlags flags = command_flags(context.config);
@@ -113,6 +113,18 @@ bool repeats_completed_restore(const dropped::Chosen& chosen, const DroppedOptio
   return std::ranges::any_of(copy.completed, [&](const dropped::CompletedRestore& completed) {
     return is_same(completed) && (completed.overwrote || !overwrites);
   });
+}
+
+RestoreReport report_of_repetition(const dropped::Chosen& chosen, const DroppedOptions& options) {
+  const bool is_column = chosen.column != nullptr;
+  const std::string original = is_column ? chosen.column->name : chosen.copy->table;
+  RestoreReport report{.restored = {}, .advice = {}, .is_repetition = true};
+  report.restored.forecast.destination = chosen.copy->name_of(is_column ? original : "");
+  std::string advice = "Another run would undo what the application has written since.";
+  if (is_column && !options.overwrite) advice += " To replace those values anyway, add --overwrite.";
+  report.advice.push_back(advice + " To see the copy's values, replace --into-existing with --as " +
+                          for_shell(escape_controls(original + "_before")));
+  return report;
 }
 
 bool copies_share_table(const dropped::Copy& first, const dropped::Copy& second) {
@@ -176,9 +188,12 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
   const auto chosen = SYZYGY_TRY(from_plan(dropped::choose_copy(copies, options.name, dropped::Purpose::kRestore)));
   if (options.partial)
     return exit_with(kExitUsage, "--partial applies only to a migration; omit it for a table or column");
-  const bool is_done = only_once && repeats_completed_restore(chosen, options);
+  const bool is_done = repeats_completed_restore(chosen, options);
   const Error already_restored = dropped::refusal("COPY_RESTORED", "it has been restored already").error();
-  if (is_done && options.into_existing) return exit_with(kExitPlan, already_restored);
+  if (is_done && options.into_existing) {
+    if (only_once) return exit_with(kExitPlan, already_restored);
+    return AnyRestoreReport(report_of_repetition(chosen, options));
+  }
   const dropped::RestoreObserver observer{
       .on_forecast =
           [&](const dropped::RestoreForecast& forecast) {
@@ -196,7 +211,7 @@ Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedO
                                    observer);
   context.reporter.show("");
   // A destination that has been dropped since is created again, which overwrites nothing.
-  if (is_done && !restored && restored.error().reason == "RESTORE_EXISTS")
+  if (only_once && is_done && !restored && restored.error().reason == "RESTORE_EXISTS")
     return exit_with(kExitPlan, already_restored);
   RestoreReport report{SYZYGY_TRY(from_copies(context, std::move(restored))), {}};
   if (!options.dry_run) report.advice = advice_after(context, *chosen.copy, options);
@@ -236,7 +251,7 @@ CopyFindings diagnose_copies(const Context& context) {
         {"dropped data", true,
          copies->empty() ? "no copies are kept, so a drop cannot be undone"
                          : fmt::format("this configuration keeps no new copies; there are {} now", copies->size()),
-         "write keep_dropped = \"7d\" in syzygy.toml, once every region has this version"});
+         "remove the setting keep_dropped, to keep copies for seven days"});
   } else {
     std::uint64_t bytes = 0;
     for (const dropped::Copy& copy : *copies) bytes += copy.bytes;

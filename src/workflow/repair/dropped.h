@@ -16,10 +16,12 @@ Attempt<std::vector<dropped::Copy>> list_dropped(const Context& context);
 struct RestoreReport {
   dropped::Restored restored;
   std::vector<std::string> advice;  // on the history and the old release
+  bool is_repetition = false;       // of a completed restore, so nothing was done
 };
 using AnyRestoreReport = std::variant<RestoreReport, ChangesReport>;
-// For a table or column, it reports what will change before it changes anything. With `only_once`, it fails with
-// COPY_RESTORED instead of repeating a completed restore, which would bring back what has been deleted since.
+// For a table or column, it reports what will change before it changes anything. It never repeats a completed
+// restore, which would bring back what has been cleared or deleted since. With `only_once`, that is the error
+// COPY_RESTORED.
 Attempt<AnyRestoreReport> restore_dropped(const Context& context, const DroppedOptions& options, bool only_once);
 
 struct PurgeReport {

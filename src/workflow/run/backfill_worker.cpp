@@ -29,7 +29,8 @@ class WorkerLoop {
     work_.incarnation = random_incarnation();
     work_.who = config_.party.empty() ? actor_of(config_) : config_.party + " (" + actor_of(config_) + ")";
     work_.directory = std::move(directory);
-    if (!config_.keep_changed.empty()) work_.changes = change_options(config_);
+    if (!config_.keep_changed.empty()) work_.keep_changed = change_options(config_).mode;
+    if (config_.keep_dropped_limit_given) work_.copy_bytes_max = config_.keep_dropped_limit;
     const db::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
     for (;;) {
       if (context_.quit.stop_requested()) return interrupted();

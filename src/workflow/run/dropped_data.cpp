@@ -88,7 +88,7 @@ void read_earlier_steps(const std::vector<migration::Migration>& directory, cons
 void add_change_options(const Config& config, const std::vector<migration::Migration>& directory,
                         const migration::MigrationPlan& plan, std::map<StepId, applier::KeepOptions>& modes) {
   const db::ChangeOptions options = change_options(config);
-  if (options.mode == db::KeepChanged::kOff || dialect_of(config) != migration::Dialect::kPostgres) return;
+  if (options.mode == db::KeepChanged::kOff) return;
   const migration::DirectoryOrder order(directory);
   applier::AddedColumns added;
   const migration::Migration* previous = nullptr;
@@ -130,6 +130,7 @@ std::vector<RestoreOffer> restore_offers(const Config& config, dropped::CopySess
     const auto covers_it = [&](const dropped::Copy* other) {
       return other->is_change_log() && is_of_same_migration(copy, *other);
     };
+    if (copy.is_of_overwrite()) continue;
     if (copy.is_change_log() && (copy.changed_tables.empty() || std::ranges::any_of(offered, covers_it))) continue;
     if (copy.application == config.application && !copy.by_revert && copy.state == dropped::Copy::State::kKept &&
         copy.moves.empty() && is_in_revert_range(config, StepId{copy.migration}) &&
@@ -164,8 +165,8 @@ bool may_be_paused(const Context& context, Client* client) {
 
 db::ChangeOptions change_options(const Config& config) {
   db::ChangeOptions options{.time = config.keep_dropped, .bytes_max = config.keep_dropped_limit};
-  if (config.keep_changed == "try") options.mode = db::KeepChanged::kTry;
-  if (config.keep_changed == "require") options.mode = db::KeepChanged::kRequire;
+  if (keeps_changed_rows(config))
+    options.mode = config.keep_changed == "require" ? db::KeepChanged::kRequire : db::KeepChanged::kTry;
   return options;
 }
 
@@ -207,7 +208,7 @@ std::vector<applier::CopyWarning> foresee_copies(const Config& config, Migration
 void attend_to_copies(const Context& context, Migrations& migrations, const Ended& ended, Client* client) {
   const Config& config = context.config;
   if (context.quit.stop_requested() || ended.exit_code == kExitDatabase) return;
-  if (config.pre_deploy && ended.exit_code == kExitOk) {
+  if (config.pre_deploy && ended.exit_code == kExitOk && migrations.has_deferred()) {
     for (const applier::CopyWarning& warning : foresee_copies(config, migrations))
       context.reporter.warn(warning.text + ". " + warning.advice);
   }
@@ -220,7 +221,10 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   options.lock_patience = Duration{1};
   auto session = dropped::CopySession::open(config.database, std::move(options));
   if (!session) return;
-  if (config.revert_to.empty()) return remove_expired(context, *session, client);
+  if (config.revert_to.empty()) {
+    remove_expired(context, *session, client);
+    return;
+  }
   if (ended.exit_code != kExitOk || migrations.fleet() != nullptr) return;  // see tenants/tenant_copies.h
   const auto snapshot = migrations.target().snapshot();
   if (!snapshot) return;

@@ -8,12 +8,15 @@
 #include "capture/hidden_columns.h"
 #include "db/pacing.h"
 #include "history/record_ahead.h"
+#include "migration/source/step_identity.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
 
 constexpr Duration kStandbyPollInterval{500};
+constexpr const char* kSetStartupKey =
+    "write migrates_at_startup = true in syzygy.toml, or false if the application never runs that tool";
 
 std::string joined_ids(const std::vector<StepId>& ids) { return join_text(ids, ", ", &StepId::value); }
 
@@ -35,6 +38,11 @@ history::ListingGoal goal_after(const migration::MigrationPlan& plan, const Conf
     if (deferred.contains(migration.id) || may_be_queued) goal.deferred.push_back(migration.id);
     if (same_id(migration.id, StepId{config.to})) break;
   }
+  // A scheduled run may have the files of an older release than the one that is starting.
+  if (!config.pre_deploy) return goal;
+  std::set<StepId, migration::IdOrder> unfinished(goal.deferred.begin(), goal.deferred.end());
+  for (const StepId& step : deferred) unfinished.insert(migration::migration_id(step));
+  goal.unfinished.assign(unfinished.begin(), unfinished.end());
   return goal;
 }
 
@@ -49,6 +57,25 @@ Result<history::ListingChange> record_deferred(const Config& config, Migrations&
     goal.count = static_cast<std::size_t>(std::count_if(directory.data(), last + 1, is_first));
   }
   return migrations.target().record_ahead(migrations.known(), goal, actor_of(config));
+}
+
+void report_listing(const Context& context, const history::ListingChange& change) {
+  if (!change.recorded.empty()) {
+    context.reporter.info("recorded " + joined_ids(change.recorded) + " ahead in " + change.table +
+                          ", so that the migration tool finds nothing pending");
+  }
+  if (!change.rewritten.empty()) {
+    context.reporter.warn("rewrote the checksum of " + joined_ids(change.rewritten) + " in " + change.table +
+                          " for this release. If the migration tool verifies checksums at start-up, the previous "
+                          "release may not restart, because it has another text. Before a rollback, run that "
+                          "release's syzygy migrate --pre-deploy");
+  }
+  if (!change.exposed.empty() && context.config.pre_deploy) {
+    context.reporter.warn(change.table + " does not list " + joined_ids(change.exposed) +
+                          ", so an application that migrates at start-up would apply that under old code. Before you "
+                          "deploy, " +
+                          kSetStartupKey + ", and rerun this command");
+  }
 }
 
 bool is_on_standby(Migrations& migrations) {
@@ -70,7 +97,7 @@ std::optional<db::Finding> diagnose_drift(const Config& config, Migrations& migr
   }
   if (gated.empty()) return std::nullopt;
   const std::string advice =
-      snapshot->captured || config.migrates_at_startup == true
+      snapshot->captured || config.migrates_at_startup.value_or(snapshot->records_ahead_by_default)
           ? "Run syzygy migrate --pre-deploy before any instance of a new release starts"
           : "If the application migrates at start-up, write migrates_at_startup = true in syzygy.toml";
   return db::Finding{"release gate", false,
@@ -114,18 +141,14 @@ void update_tool_history(const Context& context, Migrations& migrations, Ended& 
   migrations.update_history(actor_of(context.config), ended.by_this_process);
   if (ended.outcome != Outcome::kVoted)
     migrations.repeatables().record(migrations.directory(), actor_of(context.config));
-  if (!migrations.records_ahead()) return;
+  if (!migrations.may_record_ahead() && context.config.revert_to.empty()) return;
   const db::Deadline deadline(database_wait_limit(context.config));
   auto change = record_deferred(context.config, migrations);
   // Another region writes the rows, and they arrive by replication.
   while (!change && is_on_standby(migrations) && !deadline.over() && db::pause(kStandbyPollInterval, context.quit)) {
     change = record_deferred(context.config, migrations);
   }
-  if (change) {
-    if (change->recorded.empty()) return;
-    return context.reporter.info("recorded " + joined_ids(change->recorded) + " ahead in " + change->table +
-                                 ", so that the migration tool finds nothing pending");
-  }
+  if (change) return report_listing(context, *change);
   context.reporter.info(ended.message);
   ended.exit_code = plan_exit_code(change.error());
   ended.outcome = Outcome::kFailed;
@@ -157,11 +180,13 @@ ToolFindings diagnose_tool_history(const Config& config, Migrations& migrations,
          "the migration tool's history lists " + joined_ids(ahead) + ", which Syzygy has yet to apply", ""});
   }
   const auto kept = std::ranges::find_if(current->snapshot.foreign, &history::ForeignHistory::kept);
-  if (!exposed.empty() && kept != current->snapshot.foreign.end() && !config.migrates_at_startup) {
+  const bool is_undecided = !config.migrates_at_startup && !current->snapshot.records_ahead_by_default;
+  if (kept != current->snapshot.foreign.end() && is_undecided) {
     found.cautions.push_back({"start-up migration", true,
                               "if the application runs " + kept->tool + " when it starts, that applies " +
-                                  joined_ids(exposed) + " past the release gate",
-                              "write migrates_at_startup = true or false in syzygy.toml"});
+                                  (exposed.empty() ? "deferred migrations" : joined_ids(exposed)) +
+                                  " past the release gate",
+                              kSetStartupKey});
   }
   return found;
 }

@@ -72,7 +72,7 @@ Attempt<void> check_no_missed_revert(const Config& config, const Lead& lead, con
 // If the application's own tool migrates at startup, its history table also lists the deferred steps, so that the tool
 // leaves them alone. The tenant's table must list the same ones as the lead's.
 Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migrations, const Goal& goal) {
-  if (!migrations.records_ahead() || goal.recorded_ahead().empty()) return {};
+  if (goal.recorded_ahead().empty()) return {};
   const std::vector<history::KnownStep> known = migrations.known();
   history::ListingGoal listing;
   for (std::size_t i = 0; i < known.size(); ++i) {
@@ -80,6 +80,7 @@ Attempt<void> record_ahead_like_lead(const Config& config, Migrations& migration
     listing.count = i + 1;
     listing.deferred.push_back(known[i].id);
   }
+  if (config.pre_deploy) listing.unfinished = listing.deferred;
   SYZYGY_TRY(from_plan(migrations.target().record_ahead(known, listing, actor_of(config))));
   return {};
 }
@@ -135,7 +136,7 @@ Attempt<void> complete_tenant(const Context& context, Migrations& migrations, co
     return {};
   }
   migrations.update_history(actor_of(config), has_applied);
-  if (change_options(config).mode != db::KeepChanged::kOff && migrations.target().had_copies()) {
+  if (migrations.target().had_copies()) {
     migrations.target().remove_keeping_triggers(
         [&](const applier::Progress& progress) { report_progress(context.reporter, "", progress); }, context.quit);
   }

@@ -32,17 +32,7 @@ class Init(ProjectTest):
                 project = self.repository(*noise, *(f"{directory}/{name}" for name in files))
                 self.ends(0, project.run("init"))
                 written = tomllib.loads((project.root / "syzygy.toml").read_text())
-                self.assertEqual(
-                    written,
-                    {
-                        "dir": directory,
-                        "format": format_name,
-                        "steps_files": True,
-                        "steps_format": 2,
-                        "keep_dropped": "7d",
-                        "keep_changed": "try",
-                    },
-                )
+                self.assertEqual(written, {"dir": directory, "format": format_name, "steps_files": True})
 
     def test_it_asks_when_it_cannot_tell(self):
         for directories in (["migrations/postgres", "migrations/sqlite"], ["my docs/examples"]):

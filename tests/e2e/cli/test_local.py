@@ -41,17 +41,7 @@ class Start(ProjectTest):
         (project.root / "db/migrations/20240101000000_a.sql").write_text("-- migrate:up\nCREATE TABLE a (id int);\n-- migrate:down\n")
         self.ends(0, project.run("init"), "dbmate")
         written = (project.root / "syzygy.toml").read_text()
-        self.assertEqual(
-            tomllib.loads(written),
-            {
-                "dir": "db/migrations",
-                "format": "dbmate",
-                "steps_files": True,
-                "steps_format": 2,
-                "keep_dropped": "7d",
-                "keep_changed": "try",
-            },
-        )
+        self.assertEqual(tomllib.loads(written), {"dir": "db/migrations", "format": "dbmate", "steps_files": True})
         self.ends(2, project.run("init", "--format", "plain"), "already exists")
         self.assertEqual((project.root / "syzygy.toml").read_text(), written)
         self.ends(0, project.run(*LOCAL), "1 applied")

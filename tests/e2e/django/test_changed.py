@@ -1,4 +1,4 @@
-"""SYZYGY_KEEP_CHANGED keeps what a migration overwrites or deletes, or names the gap. $SYZYGYD and $SYZYGY name the binaries."""
+"""migrate keeps what a migration overwrites or deletes, or stops, or names the gap. $SYZYGYD and $SYZYGY name the binaries."""
 
 import re
 import signal
@@ -9,6 +9,7 @@ from .observed import KEEP, LOOP, PYTHON, UNFENCED, ObservedTest
 from .shop import SETTINGS
 from .staged import STAGES
 
+OFF = {"SYZYGY_KEEP_CHANGED": "off"}
 TRY, REQUIRE = {"SYZYGY_KEEP_CHANGED": "try"}, {"SYZYGY_KEEP_CHANGED": "require"}
 UNFORESEEN = 'print("called"); orders = apps.get_model("shop", "redrO"[::-1]).objects\n'
 DYNAMIC = "\"DO $$ BEGIN EXECUTE 'DELETE FROM ' || 'tags WHERE id < 5'; END $$\""
@@ -16,7 +17,7 @@ SERIALIZABLE = 'DATABASES["default"]["OPTIONS"] = {"options": "-c default_transa
 
 
 class ChangedTest(ObservedTest):
-    settings = SETTINGS + KEEP
+    settings = SETTINGS
 
     def assert_undone(self, **environment):
         before = self.rows()
@@ -116,15 +117,36 @@ class ChangedTest(ObservedTest):
         self.change(code=f"sql({DYNAMIC})", start=UNFORESEEN)
         self.assertEqual(self.assert_gap("the change was not foreseen").count("called"), 1)
 
-    def test_the_limit_is_a_gap(self):
-        self.change(LOOP, "orders.update(note=str(row.pk) * 100) if row.pk == 1 else None")
-        self.assert_gap("size limit", "--keep-dropped-limit", "1kB")
+    def assert_stops(self, reason, *words, **environment):
+        """In any mode, until the printed flag discards the copy."""
+        before = self.rows()
+        for mode in {}, TRY, REQUIRE:
+            said = self.manage("migrate", *words, code=1, **mode, **environment)
+            self.assertRegex(said, f"{reason}(?s:.*)--discard-dropped shop_order")
+            self.assertEqual((self.rows(), self.shop.recorded(), self.triggers()), (before, ["0001_initial"], []))
+        self.manage("migrate", *words, "--discard-dropped", "shop_order", **REQUIRE, **environment)
+        self.assertNotEqual(self.rows(), before)
+        self.assertIn("discarded on request", self.dropped())
 
-    def test_a_busy_table_is_a_gap(self):
+    def test_the_limit_stops_the_migration(self):
+        self.change(LOOP, "orders.update(note=str(row.pk) * 100) if row.pk == 1 else None")
+        self.assert_stops("size limit", "--keep-dropped-limit", "1kB")
+
+    def test_a_loop_resumes_after_the_limit_without_any_setting(self):
+        self.shop.write("settings.py", SETTINGS)
+        before = self.rows()
+        self.change(LOOP, "row.note = 'x' * 100; row.save()")
+        self.assertIn("--keep-dropped-limit 1GB", self.manage("migrate", "--keep-dropped-limit", "5kB", code=1))
+        self.assertNotEqual(self.rows(), before)
+        self.assertIn("kept 60 changed rows", self.manage("migrate"))
+        self.dropped("restore", "shop.0002_change")
+        self.assertEqual(self.rows(), before)
+
+    def test_a_busy_table_stops_the_migration(self):
         self.change(code="orders.update(note='')")
         with self.postgres.connect(self.shop.database) as writer:
             writer.execute("BEGIN; LOCK shop_order IN ROW EXCLUSIVE MODE")
-            self.assert_gap("the table stayed locked", SYZYGY_LOCK_PATIENCE="100ms")
+            self.assert_stops("the table stayed locked", SYZYGY_LOCK_PATIENCE="100ms")
 
     def test_code_without_a_transaction_is_a_gap(self):
         self.change(code="orders.update(note='')", atomic=False)
@@ -166,15 +188,26 @@ class ChangedTest(ObservedTest):
         self.assertEqual(self.triggers(), ["A"])
         with self.postgres.connect(self.shop.database) as reader:
             reader.execute("BEGIN; SELECT FROM shop_order")
-            self.assertNotIn("kept", self.manage("migrate"))
+            self.assertNotIn("kept", self.manage("migrate", **OFF))
             self.assertEqual(self.triggers(), ["D"])
         self.manage("migrate")
         self.assertEqual(self.triggers(), [])
 
     def test_the_linter_does_not_ask_for_a_backup(self):
         self.change('RunSQL("UPDATE shop_order SET total = 0 WHERE id = 1")')
-        self.assertIn("overwritten-data", self.manage("syzygylint", "--output", "json"))
-        self.assertNotIn("overwritten-data", self.manage("syzygylint", "--output", "json", **TRY))
+        self.assertIn("overwritten-data", self.manage("syzygylint", "--output", "json", **OFF))
+        self.assertNotIn("overwritten-data", self.manage("syzygylint", "--output", "json"))
+
+    def test_the_linter_asks_whether_hashed_values_may_stay_in_the_copy(self):
+        hashing = 'RunSQL("UPDATE shop_order SET note = md5(note) WHERE id < 10", "")'
+        self.change(hashing)
+        self.assertRegex(self.manage("syzygylint", code=1), r"overwritten-secret(?s:.*)no_copy\s+=\s+True")
+        self.assertNotIn("overwritten-secret", self.manage("syzygylint", **OFF))
+        path = self.directory / "0002_change.py"
+        path.write_text("# syzygy:ignore-file overwritten-secret because we may roll back\n" + path.read_text())
+        self.manage("syzygylint")
+        self.change(hashing, no_copy=True)
+        self.assertNotIn("overwritten-secret", self.manage("syzygylint"))
 
 
 if __name__ == "__main__":

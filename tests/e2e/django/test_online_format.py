@@ -1,4 +1,4 @@
-"""With SYZYGY_STEPS_FORMAT = 2, a steps file has the grammar of the program's, and the same steps as without the setting."""
+"""A steps file has the grammar of the program's, and the same steps as with SYZYGY_STEPS_FORMAT = 1."""
 
 import unittest
 
@@ -10,7 +10,7 @@ from syzygy_client.online.steps_file import parse
 from .staged import STAGES
 from .test_online import INDEX, RENAME, SIZE, OnlineTest
 
-SECOND_FORMAT = STAGES + "SYZYGY_STEPS_FORMAT = 2\n"
+FIRST_FORMAT = STAGES + "SYZYGY_STEPS_FORMAT = 1\n"
 
 
 def what_runs(text: str) -> list[tuple[object, ...]]:
@@ -22,10 +22,11 @@ class SecondFormatTest(OnlineTest):
         return (self.directory / "0002_change.steps.sql").read_text()
 
     def test_a_rename_is_shown_first_and_runs_as_in_the_first_format(self) -> None:
+        self.shop.write("settings.py", FIRST_FORMAT)
         self.converted(f"{RENAME}, {SIZE}, {INDEX.replace('note', 'size')}")
         first = self.text()
         self.assertNotIn("syzygy:steps", first)
-        self.shop.write("settings.py", SECOND_FORMAT)
+        self.shop.write("settings.py", STAGES)
         self.manage("syzygysplit", "shop.0002")
         self.assertEqual(what_runs(self.text()), what_runs(first))
         self.assertGreater(self.text().index("pg_trigger"), self.text().index("RENAME COLUMN"))

@@ -30,7 +30,7 @@ regions = ["eu", "us"]' >> syzygy.toml
 export SYZYGY_REGION=eu SYZYGY_RELEASE=v2
 syzygyd --store memory: 2> ../daemon.log &
 """
-WITH_STEPS = "echo 'steps_files = true\nsteps_format = 2' >> syzygy.toml\n"
+WITH_STEPS = "echo 'steps_files = true' >> syzygy.toml\n"
 START_DAEMON = "syzygyd --store memory: 2> ../daemon.log &\n"
 STOP_DAEMON = "kill %1\n"
 DROP_EMAIL = "echo 'ALTER TABLE users DROP COLUMN email;' > migrations/0002_email.sql\n"

@@ -1,4 +1,4 @@
-"""A project with keep_dropped, whose database belongs to a role without special privileges."""
+"""A project without settings, whose database belongs to a role without special privileges."""
 
 from ..support import autovacuum
 from ..support.postgres import superuser_url
@@ -19,7 +19,7 @@ class DroppedTest(ProjectTest):
     def setUp(self):
         super().setUp()
         self.app = self.project(postgres=True)
-        self.configure('keep_dropped = "7d"')
+        self.configure()
         self.superuser = superuser_url(self.app.site.database)
         self.database = self.superuser.rsplit("/", 1)[1]
         self.owner = self.role("owner")

@@ -39,7 +39,6 @@ class Backups(DroppedTest):
 
     def setUp(self):
         super().setUp()
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
         self.primary = self.enterContext(closing(Server(self.image.data)))
         self.primary.administer("CREATE ROLE shop LOGIN; CREATE ROLE backup LOGIN IN ROLE pg_read_all_data; CREATE ROLE application")
         self.primary.administer("CREATE DATABASE shop OWNER shop")

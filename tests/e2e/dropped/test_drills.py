@@ -72,7 +72,7 @@ class Drills(Drill):
         self.assertEqual(self.sql("SELECT id, name, lead FROM teams ORDER BY id"), [(1, "a", None), (2, "b", 1), (5, "e", None)])
 
     def test_a_lossy_type_change(self):
-        self.configure('keep_dropped = "7d"', "steps_files = true")
+        self.configure("steps_files = true")
         self.begin("CREATE TABLE items (id int PRIMARY KEY, price numeric(8, 2)); INSERT INTO items VALUES (1, 9.5), (2, 3.25), (3, 1.1);")
         change = "ALTER TABLE items ALTER price TYPE int;"
         self.write(change)

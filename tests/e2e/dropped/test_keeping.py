@@ -73,7 +73,7 @@ class WhatIsKept(DroppedTest):
         self.assertEqual(self.kept(), [("t.p", 1)])
 
     def test_only_a_conversion_of_split_that_may_lose_values_is_kept(self):
-        self.configure('keep_dropped = "7d"', "steps_files = true")
+        self.configure("steps_files = true")
         self.migrate(USERS + "ALTER TABLE users ADD visits int DEFAULT 1, ADD price int DEFAULT 7;")
         for statement, flags in (
             ("ALTER TABLE users ALTER visits TYPE bigint;", []),
@@ -89,20 +89,32 @@ class WhatIsKept(DroppedTest):
         self.assertEqual(self.sql("SELECT DISTINCT price, price_before FROM users"), [(3, 7)])
 
     def test_drift_and_the_schema_file_ignore_the_copies(self):
-        self.configure('keep_dropped = "7d"', 'schema_file = "schema.sql"')
+        self.configure('schema_file = "schema.sql"')
         self.migrate(USERS)
         self.migrate(DROP_FAX)
         self.assertEqual(len(self.copies()), 1)
         self.assertNotIn("dropped", (self.app.root / "schema.sql").read_text())
         self.assertNotIn("dropped", self.run_cli("drift").out)
 
-    def test_init_turns_it_on_and_doctor_recommends_it(self):
-        self.configure()
-        self.migrate(USERS)
-        self.ends(0, self.run_cli("doctor", "--local"), 'keep_dropped = "7d"')
+    def test_it_needs_no_settings_file_and_doctor_says_if_it_is_off(self):
         (self.app.root / "syzygy.toml").unlink()
-        self.ends(0, self.run_cli("init"))
-        self.migrate(DROP_FAX, said=["kept a copy"])
+        self.migrate(USERS, "--dir", "migrations")
+        self.ends(0, self.run_cli("doctor", "--local", "--dir", "migrations", "--keep-dropped", "0"), "remove the setting keep_dropped")
+        self.migrate(POST + "DELETE FROM users WHERE id = 3;", "--dir", "migrations", said=["kept 1 changed row"])
+        self.migrate(DROP_FAX, "--dir", "migrations", said=["kept a copy"])
+        lifetimes = {round((copy["expires_at_ms"] - copy["copied_at_ms"]) / 86_400_000) for copy in self.copies()}
+        self.assertEqual(lifetimes, {7})
+        self.restore("users.fax")
+        self.restore("0002")
+        self.assertEqual(self.columns(), ["id", "name", "fax"])
+        self.assertEqual(self.sql("SELECT count(*) FROM users"), [(3,)])
+
+    def test_sqlite_says_nothing_unless_the_project_asks_for_copies(self):
+        for flags, is_warned in ((), False), (("--keep-dropped", "7d"), True):
+            project = self.project(m0001_m="CREATE TABLE t (a int, b int); INSERT INTO t VALUES (1, 2);")
+            self.ends(0, project.run("migrate", "--local"))
+            project.site.write(m0002_m=POST + "DELETE FROM t; ALTER TABLE t DROP COLUMN b;")
+            self.assertEqual("keep_" in self.ends(0, project.run("migrate", "--local", *flags)).err, is_warned)
 
 
 class WhatTheServerFinds(DroppedTest):
@@ -120,7 +132,7 @@ class WhatTheServerFinds(DroppedTest):
         text = "CREATE TABLE jobs (id int); DO $$ BEGIN PERFORM retire(); END $$;"
         ended = self.migrate(text, "--pre-deploy", code=FAILED, said=["drops users.fax"])
         self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
-        self.configure('keep_dropped = "7d"', *ended.err[ended.err.index("[stages.override]") :].splitlines()[:2])
+        self.configure(*ended.err[ended.err.index("[stages.override]") :].splitlines()[:2])
         self.migrate(text, "--post-deploy", said=["kept a copy of users.fax"])
 
     def test_what_the_text_explains_does_not_excuse_hidden_code(self):
@@ -146,7 +158,7 @@ class WhatTheServerFinds(DroppedTest):
 class WhenTheCopyFails(DroppedTest):
     def test_the_limit_stops_the_step_until_it_is_raised_or_the_object_is_discarded(self):
         self.migrate(USERS + "INSERT INTO users (name, fax) SELECT n, n FROM generate_series(1, 20000) n; ANALYZE users;")
-        self.configure('keep_dropped = "7d"', 'keep_dropped_limit = "100kB"')
+        self.configure('keep_dropped_limit = "100kB"')
         self.write(DROP_FAX)
         self.ends(0, self.run_cli("migrate", "--local", "--pre-deploy"), "may be unable to keep a copy of users.fax")
         self.ends(0, self.run_cli("doctor", "--local"), "would exceed the limit of 100 kB")
@@ -162,7 +174,7 @@ class WhenTheCopyFails(DroppedTest):
             + "ALTER TABLE users ADD body text; UPDATE users SET body = (SELECT string_agg(md5(n::text), '') FROM generate_series(1, 5000) n);"
         )
         self.sql("ANALYZE users")
-        self.configure('keep_dropped = "7d"', 'keep_dropped_limit = "100kB"')
+        self.configure('keep_dropped_limit = "100kB"')
         self.write(DROP_FAX + "ALTER TABLE users DROP body;")
         warned = self.ends(0, self.run_cli("migrate", "--local", "--pre-deploy"), "may be unable to keep a copy of users.body")
         self.assertNotIn("copy of users.fax", warned.err)

@@ -22,7 +22,7 @@ KILLED = -signal.SIGKILL
 class ChangesTest(DroppedTest):
     def setUp(self):
         super().setUp()
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"', "steps_files = true")
+        self.configure("steps_files = true")
 
     def logs(self):
         query = "SELECT oid::regclass::text, obj_description(oid, 'pg_class') FROM pg_class WHERE relname ~ '^changes_[0-9]+$' ORDER BY oid"
@@ -76,9 +76,9 @@ class Transactions(ChangesTest):
         self.migrate(POST + "INSERT INTO users (name) VALUES ('dee');")
         self.migrate(POST + "-- syzygy:no-copy\n" + WIPE)
         self.split("ALTER TABLE users ADD slug text; UPDATE users SET slug = 'x'; ALTER TABLE users ALTER size TYPE bigint;")
-        self.migrate(POST + "DELETE FROM users WHERE id = 1;", "--keep-dropped", "0", said=["keep_changed needs"])
+        self.migrate(POST + "DELETE FROM users WHERE id = 1;", "--keep-dropped", "0", "--keep-changed", "try", said=["keep_changed needs"])
         self.migrate(POST + WIPE, "--keep-dropped", "0", "--keep-changed", "require", code=2)
-        self.configure('keep_dropped = "7d"')
+        self.configure('keep_changed = "off"')
         self.migrate(POST + "DELETE FROM users;")
         self.assert_never_armed()
 
@@ -167,12 +167,67 @@ class Gaps(ChangesTest):
         self.assert_gap(OUTSIDE + WIPE, "the step runs outside a transaction")
         self.assert_gap(WIPE + "RESET ALL;", "the migration reset the settings")
         self.assert_gap(f"DO $$ BEGIN ALTER TABLE users DISABLE TRIGGER USER; {WIPE} END $$;", "rows changed while the keeping trigger")
-        self.assert_gap(WIPE, "the copy reached its size limit", "--keep-dropped-limit", "10")
-        with self.postgres.connect(self.database, SUPERUSER) as writer, writer.transaction():
-            writer.execute("LOCK users IN ROW EXCLUSIVE MODE")
-            self.assert_gap(WIPE, "the table stayed locked", "--lock-patience", "200ms")
         self.admin(f"ALTER TABLE users OWNER TO {SUPERUSER}; GRANT ALL ON users TO {self.owner}")
         self.assert_gap(WIPE, "this role does not own the table")
+
+
+class Stops(ChangesTest):
+    """Neither a lock nor the size limit costs the copy, whatever the mode."""
+
+    def assert_stops(self, reason, *flags):
+        for mode in (), ("--keep-changed", "try"), ("--keep-changed", "require"):
+            self.migrate(POST + WIPE, *flags, *mode, code=FAILED, said=[reason, "--discard-dropped users"])
+            self.assertEqual((self.faxes(), self.copies()), (FAXES, []))
+
+    def assert_discards(self, *flags):
+        self.migrate(POST + WIPE, *flags, "--discard-dropped", "users", "--keep-changed", "require", said=["discarded on request"])
+        self.assertEqual(self.sql("SELECT count(fax) FROM users"), [(0,)])
+        self.assertEqual(self.gaps(), [("users", "their copy was discarded on request")])
+
+    def test_a_busy_table_stops_only_the_step_that_changes_it(self):
+        self.migrate(USERS)
+        with self.postgres.connect(self.database, SUPERUSER) as writer, writer.transaction():
+            writer.execute("INSERT INTO users (name) VALUES ('dee')")
+            self.migrate(POST + "DELETE FROM users WHERE id < 0;", "--lock-patience", "200ms")
+            self.assert_stops("the table stayed locked", "--lock-patience", "200ms")
+            self.assert_discards()
+
+    def test_the_step_continues_once_the_writer_has_ended(self):
+        self.migrate(USERS)
+        with self.postgres.connect(self.database, SUPERUSER) as writer, ThreadPoolExecutor() as pool:
+            with writer.transaction():
+                writer.execute("UPDATE users SET fax = '222' WHERE id = 2")
+                run = pool.submit(self.migrate, POST + WIPE, "--lock-patience", "0", said=["kept 3 changed rows"])
+                wait_until("the log is open", self.logs)
+            run.result()
+        self.restore("0002")
+        self.assertEqual(self.faxes(), [(1, "111"), (2, "222"), (3, "333")])
+
+    def test_the_limit_stops_a_step(self):
+        self.migrate(USERS)
+        self.assert_stops("--keep-dropped-limit 1GB", "--keep-dropped-limit", "10")
+        self.assert_discards("--keep-dropped-limit", "10")
+
+    def test_a_sample_stops_a_backfill_before_its_first_batch(self):
+        self.migrate(ORDERS.replace("600", "5000"))
+        limit = ("--keep-dropped-limit", "64kB")
+        self.migrate("-- syzygy:backfill\n" + NEGATE, *limit, code=FAILED, said=["a sample shows", "--keep-dropped-limit 1GB"])
+        self.assertEqual((self.sql("SELECT count(*) FROM orders WHERE cents < 0"), self.copies()), ([(0,)], []))
+        self.migrate("-- syzygy:backfill\n" + NEGATE, "--keep-dropped-limit", "1MB", said=["kept 5000 changed rows"])
+        # It matches every row, but changes few.
+        self.migrate("-- syzygy:backfill\nUPDATE orders SET cents = CASE id % 20 WHEN 0 THEN 0 ELSE cents END;", *limit, said=["kept 250"])
+
+    def test_a_backfill_resumes_after_the_limit_and_all_of_it_returns(self):
+        self.migrate(ORDERS)
+        # The sample cannot tell, because the copy exceeds this limit only slightly.
+        self.migrate(
+            "-- syzygy:backfill\n" + NEGATE, *BATCHES, "--keep-dropped-limit", "20kB", code=FAILED, said=["reached its size limit"]
+        )
+        ((changed,),) = self.sql("SELECT count(*) FROM orders WHERE cents < 0")
+        self.assertEqual((0 < changed < 600, self.cells(2)), (True, CENTS[:changed]))
+        self.migrate("-- syzygy:backfill\n" + NEGATE, *BATCHES, said=["kept 600 changed rows"])
+        self.restore("0002")
+        self.assertEqual(self.sql("SELECT count(*) FROM orders WHERE cents = id"), [(600,)])
 
 
 class Backfills(ChangesTest):
@@ -196,7 +251,7 @@ class Backfills(ChangesTest):
         (self.app.root / "syzygy.toml").unlink()
         self.ends(FAILED, self.run_cli("backfill", "run", *BATCHES), "size limit")
         self.assertEqual(self.sql("SELECT count(*) FROM orders WHERE cents < 0"), [(len(self.cells(2)),)])
-        self.ends(0, self.run_cli("backfill", "run", "--keep-changed", "try"), "kept 600 changed rows")
+        self.ends(0, self.run_cli("backfill", "run", "--keep-dropped-limit", "1GB"), "kept 600 changed rows")
         self.assertEqual(self.cells(2), CENTS)
         self.assert_closed()
 

@@ -63,10 +63,12 @@ class Cost(ChangesTest):
     def test_a_full_log_converts_no_more_rows(self):
         self.migrate("CREATE TABLE spans AS SELECT i AS id, i * interval '1 s' AS span FROM generate_series(1, 2000) i;")
         self.admin(f"ALTER DATABASE {self.database} SET track_functions = pl")
-        calls = "CREATE TABLE converted AS SELECT calls FROM pg_stat_xact_user_functions WHERE funcname ~ '^changes_.*_text$';"
-        self.migrate(POST + "DELETE FROM spans;" + calls, "--keep-dropped-limit", "8kB", said=["the copy reached its size limit"])
-        ((converted,),) = self.sql("TABLE converted")
-        self.assertLess(converted, 500)
+        # A sequence outlasts the rollback.
+        self.sql("CREATE SEQUENCE converted")
+        calls = "SELECT setval('converted', calls) FROM pg_stat_xact_user_functions WHERE funcname ~ '^changes_.*_text$';"
+        self.migrate(POST + "DELETE FROM spans;" + calls, "--keep-dropped-limit", "8kB", code=FAILED, said=["reached its size limit"])
+        ((converted,),) = self.sql("SELECT last_value FROM converted")
+        self.assertTrue(1 < converted < 500, converted)
 
     def long_waits(self, ended):
         """The tables that were waited for beyond a lock timeout, as only the deadline allows."""

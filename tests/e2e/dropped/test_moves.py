@@ -14,7 +14,7 @@ TO_CENTS = MOVE("price", "cents", "bigint", "price * 100")
 class Moves(DroppedTest):
     def setUp(self):
         super().setUp()
-        self.configure('keep_dropped = "7d"', "steps_files = true")
+        self.configure("steps_files = true")
         self.migrate(ORDERS)
 
     def split(self, text, *flags):
@@ -46,7 +46,7 @@ class Moves(DroppedTest):
         self.assertEqual(self.kept(), [("orders.price", 2)])
 
     def test_numbered_files_say_the_same(self):
-        self.configure('keep_dropped = "7d"')
+        self.configure()
         self.split(MOVE("n", "wide", "bigint", "n") + TO_CENTS, "--reverse", "price = cents / 100.0")
         self.ends(0, self.run_cli("migrate", "--local"))
         self.assertEqual(self.kept(), [("orders.price", 2)])

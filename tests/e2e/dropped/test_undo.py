@@ -162,8 +162,8 @@ class Undo(UndoTest):
         self.assertEqual(self.sql("TABLE changed_rows")[0][:4], ("users", "update", None, {"id": "1", "name": "ann", "fax": "111"}))
 
     def test_gaps_are_named_and_a_purge_leaves_nothing(self):
-        setup = "CREATE TABLE t (id int PRIMARY KEY, body text); INSERT INTO t SELECT i, repeat('x', 900) FROM generate_series(1, 300) i;"
-        self.release(setup, "DELETE FROM t;", "--keep-dropped-limit", "100kB")
+        setup = "CREATE TABLE t (id int PRIMARY KEY, body text); INSERT INTO t SELECT i, repeat('x', 4000000 * (i / 9)) FROM generate_series(1, 9) i;"
+        self.release(setup, "DELETE FROM t;")
         self.ends(0, self.run_cli("dropped"), "changed rows of t", "kept (incomplete)", "were not all kept")
         self.restore("t", code=REFUSED, said=["name the migration instead: 0002"])
         self.restore("0002", "--into-existing", code=2)

@@ -120,7 +120,7 @@ class MovesTest(UndoTest):
     def change_anew(self, preparation, migration):
         """Returns the ID of the migration, which runs on fresh tables."""
         if not self.applied:
-            self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
+            self.configure()
             self.migrate(TABLES)
         self.sql(TABLES + preparation)
         self.migrate(POST + migration)

@@ -128,7 +128,7 @@ class UndoOracle(UndoTest):
     def run_route(self, name, restores=True):
         """Returns the contents of the database, and those that it should have."""
         route, application = ROUTES[name], self.role("application")
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
+        self.configure()
         self.admin(f"GRANT {application} TO {self.owner}")
         self.migrate(f"{USERS}{route.setup} GRANT ALL ON ALL TABLES IN SCHEMA public TO {application};")
         text = route.marker + "".join(f"{statement};\n" for statement in route.statements).replace("APPLICATION", application)

@@ -92,7 +92,7 @@ class Recovery(UndoTest):
         self.assertEqual(self.rows("users"), [*before[:2], (3, "x", "333")])
 
     def stop_backfill(self, marker=""):
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
+        self.configure()
         self.migrate(PRICES)
         if marker:
             self.migrate(BACKFILL % (marker, 10))

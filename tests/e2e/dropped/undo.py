@@ -1,4 +1,4 @@
-"""A project with keep_changed, whose second migration is a mistake."""
+"""A project whose second migration is a mistake."""
 
 import json
 import re
@@ -18,7 +18,7 @@ AGE = """UPDATE pg_description SET description = 'syzygy:copy 1 ' || jsonb_set(s
 
 class UndoTest(VacuumedTest):
     def release(self, setup, mistake, *flags):
-        self.configure('keep_dropped = "7d"', 'keep_changed = "try"')
+        self.configure()
         self.migrate(setup)
         self.migrate(POST + mistake, *flags)
 

@@ -43,6 +43,19 @@ class RealFlyway(test_java.JavaProject):
         self.ends(0, self.app.run("migrate", "--local"))
         self.assertEqual(self.app.sql("SELECT * FROM member"), [(1, "ABC")])
 
+    def test_a_deferred_drop_waits_and_its_correction_still_starts(self):
+        locations, drop = "locations=db/migration", f"{SQL}/V2__drop.sql"
+        self.start({f"{SQL}/V1__member.sql": MEMBER}, True)
+        self.flyway(locations)
+        self.author.must("syzygy init")
+        self.ends(0, self.app.run("history", "adopt"))
+        pre_deploy = ("migrate", "--local", "--pre-deploy")
+        for column, is_rewritten in ("token", False), ("token", False), ("hash", True), ("hash", False):
+            self.write({drop: f"ALTER TABLE member DROP {column};"})
+            self.assertEqual("may not restart" in self.ends(0, self.app.run(*pre_deploy)).err, is_rewritten)
+            self.flyway(locations)
+            self.assertEqual(len(self.app.sql("SELECT token, hash FROM member")), 1)
+
     def test_an_old_release_starts_without_running_its_text(self):
         locations, view = "locations=db/migration/tables,db/migration/views", f"{SQL}/views/R__answer.sql"
         self.start({PROPERTIES: f"spring.flyway.{locations}", f"{SQL}/tables/V1__member.sql": MEMBER, view: VIEW.format(1)}, True)

@@ -243,9 +243,11 @@ class Together(CliTest):
     def test_node_pg_migrate_and_syzygy_take_turns(self) -> None:
         self.half_and_half(NodePgMigrate)
 
-    def gap(self, make: "type[Tool]") -> "tuple[Site, Tool]":
+    def gap(self, make: "type[Tool]", settings: str = "migrates_at_startup = false\n") -> "tuple[Site, Tool]":
         """3 is post-deploy and held back, while 4 is applied."""
         site = self.site(True)
+        with open(site.path("syzygy.toml"), "w") as file:
+            file.write(settings)
         tool = make(site)
         for number in (1, 2):
             tool.write(number, f"CREATE TABLE t{number} (x int)", f"DROP TABLE t{number}")
@@ -253,7 +255,7 @@ class Together(CliTest):
         self.adopt(site)
         tool.write(3, "DROP TABLE t1", "CREATE TABLE t1 (x int)")
         tool.write(4, "CREATE TABLE t4 (x int)", "DROP TABLE t4")
-        self.migrated(site, "--pre-deploy")
+        self.migrated(site, "--pre-deploy", "--config", site.path("syzygy.toml"))
         self.assertLessEqual({"t1", "t2", "t4"}, set(self.tables(site)))
         return site, tool
 
@@ -341,24 +343,36 @@ class Together(CliTest):
         self.assertNotIn("stays at", syzygy("history", "--database", site.database).out)
 
     def test_an_application_that_migrates_at_start_up_finds_nothing_pending(self) -> None:
-        for make in (Goose, GolangMigrate):
+        for make in (Goose, GolangMigrate, Dbmate):
             with self.subTest(make.__name__):
-                site, tool = self.gap(make)
-                doctor = ("doctor", "--database", site.database, "--dir", site.dir)
-                self.assertRegex(syzygy(*doctor).out, r"when it starts, that applies 0*3 past the release gate")
-                with open(site.path("syzygy.toml"), "w") as file:
-                    file.write("migrates_at_startup = true\n")
-                config = ("--config", site.path("syzygy.toml"))
-                self.migrated(site, "--pre-deploy", *config)
+                site, tool = self.gap(make, settings="")
                 self.assertEqual(tool.pending(), [])
                 tool.up()
                 self.assertIn("t1", self.tables(site))
-                self.assertIn("which Syzygy has yet to apply", syzygy(*doctor, *config).out)
-                self.migrated(site, "--revert-to", tool.id(2), *config)
+                said = syzygy("doctor", "--database", site.database, "--dir", site.dir).out
+                self.assertIn("which Syzygy has yet to apply", said)
+                self.assertNotIn("migrates_at_startup", said)
+                self.migrated(site, "--revert-to", tool.id(2))
                 self.assertEqual(tool.pending(), [3, 4])
-                self.migrated(site, "--pre-deploy", *config)
-                self.migrated(site, "--post-deploy", *config)
+                self.migrated(site, "--pre-deploy")
+                # The marks count, whatever the setting says by now.
+                with open(site.path("syzygy.toml"), "w") as file:
+                    file.write("migrates_at_startup = false\n")
+                self.migrated(site, "--post-deploy", "--config", site.path("syzygy.toml"))
                 self.assertEqual(("t1" in self.tables(site), tool.pending()), (False, []))
+
+    def test_the_history_of_an_earlier_version_is_recorded_ahead_only_with_the_setting(self) -> None:
+        site, tool = self.gap(Goose)
+        with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+            connection.execute("DELETE FROM syzygy.audit WHERE what = 'records-ahead'")
+        where = ("--database", site.database, "--dir", site.dir)
+        self.assertIn("migrates_at_startup = true", syzygy("migrate", *site.common("eu-west", 1), *where, "--pre-deploy").err)
+        self.assertRegex(syzygy("doctor", *where).out, r"when it starts, that applies 0*3 past the release gate")
+        self.assertEqual(tool.pending(), [3])
+        with open(site.path("syzygy.toml"), "w") as file:
+            file.write("migrates_at_startup = true\n")
+        self.migrated(site, "--pre-deploy", "--config", site.path("syzygy.toml"))
+        self.assertEqual(tool.pending(), [])
 
     def test_terns_row_stays_before_a_gap(self) -> None:
         site, tool = self.gap(Tern)

@@ -84,7 +84,7 @@ class RowSecurityTest(unittest.TestCase):
             "CREATE TABLE copy AS SELECT * FROM notes;",
             "INSERT INTO tags VALUES (2, tag_of(2));",
             "CALL copy_tags();",
-            "DO $$ BEGIN IF NOT EXISTS (SELECT FROM notes WHERE tenant = 2) THEN DROP TABLE notes CASCADE; END IF; END $$;",
+            "-- syzygy:no-copy\nDO $$ BEGIN IF NOT EXISTS (SELECT FROM notes WHERE tenant = 2) THEN DROP TABLE notes CASCADE; END IF; END $$;",
             "DO $$ BEGIN EXECUTE format('UPDATE %I SET tag = NULL', 'no' || 'tes'); END $$;",
             f"DO $$ BEGIN {COPY} EXCEPTION WHEN OTHERS THEN NULL; END $$;",
             "SET row_security = on;" + COPY,
@@ -115,7 +115,7 @@ class RowSecurityTest(unittest.TestCase):
         self.migrate(
             "UPDATE tags SET tag = 'x';"
             "ALTER TABLE tags ADD FOREIGN KEY (id) REFERENCES notes;"
-            "DO $$ BEGIN ALTER TABLE notes ADD FOREIGN KEY (tenant) REFERENCES plans; EXCEPTION WHEN duplicate_object THEN NULL; END $$;"
+            "DO $$ BEGIN ALTER TABLE notes ADD FOREIGN KEY (tenant) REFERENCES plans NOT VALID; EXCEPTION WHEN duplicate_object THEN NULL; END $$;"
             "CREATE FUNCTION note_count() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM notes';"
             "INSERT INTO notes VALUES (3, 1, 'green');"
             "INSERT INTO notes SELECT id + 10, 1, name FROM plans;"
@@ -160,6 +160,31 @@ class RowSecurityTest(unittest.TestCase):
         ended = syzygy("split", f"{self.site.dir}/0002_m.sql", "--dir", self.site.dir, "--stage", "post_deploy")
         self.assertEqual(ended.code, 0, ended.err)
         self.assertEqual([path.read_text().count(MARKER) for path in sorted(Path(self.site.dir).glob("*.sql"))], [0, 1, 1])
+
+    def test_a_foreign_key_is_not_validated_on_hidden_rows(self):
+        self.migrate(NOTES + "CREATE TABLE tenants (id int PRIMARY KEY); INSERT INTO tenants VALUES (1);")
+        key = "ALTER TABLE notes ADD CONSTRAINT known FOREIGN KEY (tenant) REFERENCES tenants"
+        validation = "; ALTER TABLE notes VALIDATE CONSTRAINT known;"
+        for text in key + ";", f"{key} NOT VALID{validation}", f"DO $$ BEGIN {key}; END $$;", OUTSIDE + key + ";":
+            self.assert_stops("-- syzygy:stage post_deploy\n" + text)
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (config := root / "syzygy.toml").write_text("steps_files = true\n")
+        self.enterContext(mock.patch.dict(os.environ, SYZYGY_CONFIG=str(config)))
+        self.site.write(m0002_m=key + ";")
+        ended = syzygy("split", f"{self.site.dir}/0002_m.sql", "--dir", self.site.dir, "--stage", "post_deploy")
+        self.assertEqual(ended.code, 0, ended.err)
+        self.assert_stops(key + ";")
+        self.assertEqual(self.sql("SELECT conname FROM pg_constraint WHERE contype = 'f'"), [])
+
+    def test_a_validation_that_no_policy_can_mislead_runs(self):
+        self.migrate(NOTES + "CREATE TABLE drafts (note int); ALTER TABLE drafts ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;")
+        self.migrate(
+            """-- syzygy:stage post_deploy
+            ALTER TABLE drafts ADD FOREIGN KEY (note) REFERENCES notes;
+            ALTER TABLE tags ADD FOREIGN KEY (id) REFERENCES notes;
+            ALTER TABLE plans ADD FOREIGN KEY (id) REFERENCES plans;
+            ALTER TABLE notes ADD CONSTRAINT positive CHECK (id > 0) NOT VALID; ALTER TABLE notes VALIDATE CONSTRAINT positive;"""
+        )
 
     def test_the_steps_of_a_migration_have_its_consent(self):
         self.migrate(NOTES)

@@ -30,7 +30,7 @@ class Project:
         self._migrations.mkdir()
         self._release = self._migrations / "0002_destroy.sql"
         self._config = directory / "syzygy.toml"
-        self._config.write_text('keep_dropped = "7d"\n' if keeps else "")
+        self._config.write_text('keep_changed = "off"\n' if keeps else 'keep_dropped = "0"\n')
         region = ["--daemon", daemon.grpc, "--target", database.name, "--party", "eu-west", "--quorum", "1"]
         self._migrate = ["migrate", "--dir", str(self._migrations), *(region if case.uses_daemon else ["--local"])]
 

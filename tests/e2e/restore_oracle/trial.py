@@ -83,7 +83,7 @@ def _run(case: Case, database: Database, project: Project, result: Result) -> No
 
 
 def run_case(daemon: Daemon, postgres: Postgres, case: Case, keeps: bool = True) -> Result:
-    """`keeps` says whether syzygy.toml has keep_dropped."""
+    """`keeps` says whether copies are kept."""
     result = Result(case)
     with closing(ScratchDirectory("restore")) as scratch, closing(Database(postgres, f"case_{case.number}")) as database:
         project = Project(Path(scratch.path), case, database, daemon, keeps)

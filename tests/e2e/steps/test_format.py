@@ -1,4 +1,4 @@
-"""With `steps_format = 2`, split writes the same steps in a form that can be reviewed. tests/e2e/upgrade has the released clients."""
+"""By default, split writes the same steps as with `steps_format = 1`, in a form that can be reviewed."""
 
 import os
 import signal
@@ -115,8 +115,8 @@ class SecondFormat(StepsTest):
     def test_the_setting_is_checked(self):
         project = self.project(m0001_users=USERS)
         for text, message in (
-            (FIRST_FORMAT + "steps_format = 3\n", "must be 1 or 2"),
-            (FIRST_FORMAT + 'steps_format = "2"\n', "must be 1 or 2, without quotes"),
+            (SECOND_FORMAT + "steps_format = 3\n", "must be 1 or 2"),
+            (SECOND_FORMAT + 'steps_format = "2"\n', "must be 1 or 2, without quotes"),
             ("steps_format = 2\n", "without steps_files = true"),
         ):
             (project.root / "syzygy.toml").write_text(text)

@@ -13,8 +13,8 @@ INSERT INTO users VALUES (1, 'Ada', '36', 'a', 1), (2, 'Grace', '85', 'b', 2);
 RENAME = "ALTER TABLE users RENAME COLUMN name TO full_name;\n"
 INDEX = "CREATE INDEX users_visits ON users (visits);\n"
 CONVERT = "ALTER TABLE users ALTER COLUMN age TYPE int USING age::int * 12;\n"
-FIRST_FORMAT = 'dir = "migrations"\nsteps_files = true\n'
-SECOND_FORMAT = FIRST_FORMAT + "steps_format = 2\n"
+SECOND_FORMAT = 'dir = "migrations"\nsteps_files = true\n'
+FIRST_FORMAT = SECOND_FORMAT + "steps_format = 1\n"
 SOURCE, STEPS = "migrations/0002_change.sql", "migrations/0002_change.steps"
 
 

@@ -13,7 +13,7 @@ from ..django.test_online import RENAME as RENAME_FIELD
 from ..django.test_online import SIZE, UNIQUE, OnlineTest
 from ..support.project import Project
 from ..support.site import Ended
-from ..support.steps import CONVERT, FIRST_FORMAT, INDEX, RENAME, SECOND_FORMAT, SOURCE, StepsTest
+from ..support.steps import CONVERT, INDEX, RENAME, SECOND_FORMAT, SOURCE, StepsTest
 
 RELEASED = Path(os.environ["SYZYGY_RELEASED_STEPS"]).resolve()
 LOCAL = ("migrate", "--local")
@@ -26,6 +26,8 @@ def released(project: Project, *words: str) -> Ended:
 
 
 class ReleasedProgram(StepsTest):
+    settings = SECOND_FORMAT  # that release knows no steps_format
+
     def test_what_it_has_begun_is_abandoned_or_finished(self):
         project = self.started()
         before = self.schema(project)
@@ -46,12 +48,12 @@ class ReleasedProgram(StepsTest):
     def test_it_refuses_the_second_format_before_it_runs_anything(self):
         project = self.started()
         configuration = project.root / "syzygy.toml"
-        configuration.write_text(SECOND_FORMAT)
+        configuration.write_text(self.settings + "steps_format = 2\n")
         (project.root / SOURCE).write_text("CREATE TABLE notes (id int);\n")
         (project.dir / "0003_later.sql").write_text(CHANGE)
         self.ends(0, project.run("split", "migrations/0003_later.sql", *SPLIT[2:]))
         self.ends(2, released(project, *LOCAL), "steps_format")
-        configuration.write_text(FIRST_FORMAT)
+        configuration.write_text(self.settings)
         for begun in (False, True):
             if begun:
                 self.ends(0, project.run(*LOCAL, "--pre-deploy"))

@@ -1,6 +1,6 @@
 """The copies of one ``migrate`` command: which migrations get them, what the command says about them, and their expiry.
 
-Follow one copy through the methods of :class:`Keeper`. Release v2 removes the field order.note, with SYZYGY_KEEP_DROPPED set.
+Follow one copy through the methods of :class:`Keeper`. Release v2 removes the field order.note.
 
 1. Taking it. After ``--pre-deploy``, `warn_about_pending` says if the copy would be too large. The post-deploy run copies the column just
    before its drop: `copies_of` serves a fenced run, `unfenced` any other, and `dropping_kept` a package's column that was kept for old code.
@@ -49,7 +49,7 @@ from .old_code.removed_columns import due_removals, operations_as_run
 from .unrestored import NotRestored, TakenBack, taken_back, taken_back_by
 
 KEPT_REMOVALS = "the removal of kept columns"  # in place of a migration's name
-_WITHOUT_COPY = f"A copy needs {config.KEEP}, and none is made of a table or column without values."
+_WITHOUT_COPY = f"A copy expires, and none is made of a table or column without values, or if {config.KEEP} is 0."
 
 
 class Keeper:
@@ -60,8 +60,9 @@ class Keeper:
         self._connection = connections[options["database"]]
         self._config = config.load(options)
         self._is_used = is_used and not is_keeping(self._connection)
-        self._keeps = self._is_used and self._config.seconds > 0 and not options.get("fake")
         self._is_supported = self._connection.vendor == "postgresql"
+        is_wanted = self._config.seconds > 0 and (self._is_supported or config.KEEP in self._config.given)
+        self._keeps = self._is_used and is_wanted and not options.get("fake")
         self._is_first_deployment: Optional[bool] = None
         self._has_advised = False
         self._reverts = False
@@ -278,7 +279,7 @@ class Keeper:
 
     def warn_about_pending(self, executor: Optional[MigrationExecutor] = None) -> None:
         """After ``--pre-deploy``: names the copies that would stop a deferred migration. It never fails."""
-        if not (self._keeps and self._is_supported):
+        if not (self._keeps and self._is_supported) or self._is_first_deployment:
             return
         try:
             for migration, losses in self._pending_losses(executor or MigrationExecutor(self._connection)):
@@ -294,10 +295,12 @@ class Keeper:
             self._warn(f"could not check that the pending migrations can keep their copies: {_why(error)}")
 
     def remove_expired(self) -> None:
-        """It never fails. A paused gate means an incident, in which a copy may be needed."""
+        """It never fails, and first reviews who may read the copies. A paused gate means an incident, in which a copy may be needed."""
         try:
             if not self._has_store():
                 return
+            with suppress(DatabaseError), self._store.transaction():  # a region that only votes may be unable to write
+                self._store.review_readers()
             with self._store.transaction():
                 if not self._store.has_expired():
                     return

@@ -10,6 +10,7 @@ RESULT = "select pg_catalog.current_setting('syzygy.result')"
 
 _FILES = (
     "copies",
+    "copy_readers",
     "plan_copies",
     "take_copy",
     "description",

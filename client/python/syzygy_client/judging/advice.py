@@ -22,6 +22,10 @@ _FOREIGN_KEY = (
 )
 _AFTER = "Run it after deploying a release that no longer uses it: set stage = Stage.POST_DEPLOY, which needs SYZYGY_STAGES = True or django-syzygy."
 _RETYPE = "Add a new field, write to both, backfill old rows in batches (ForEachRow, atomic = False), switch reads to the new field, then remove the old one."
+_ERASE_OR_KEEP = (
+    "To erase the values, set no_copy = True in the migration's class; nothing that it destroys can then be restored. To keep them for a "
+    "rollback, add: # syzygy:ignore-file {} because REASON"
+)
 LOSES_EDITS = "any manual edits would be lost, so keep a copy"  # for advice that deletes a migration
 _EARLIER = "and run makemigrations. Then make the removal again; both ship in one release."
 _UNENFORCE = (
@@ -49,7 +53,9 @@ INSTEAD: Dict[str, str] = {
     "drop-not-null-column": "Before the deployment AlterField to null=True, or give it a db_default=…, so that new code can leave the column out; RemoveField after it.",
     "drop-table": _AFTER,
     "drop-unique": _AFTER,
-    "dropped-data": "If the data may be needed again, set SYZYGY_KEEP_DROPPED on PostgreSQL, which keeps a copy, or take a backup first.",
+    "dropped-data": "If the data may be needed again, take a backup first. On PostgreSQL, migrate keeps a copy for SYZYGY_KEEP_DROPPED.",
+    "dropped-secret": _ERASE_OR_KEEP.format("dropped-secret"),
+    "overwritten-secret": _ERASE_OR_KEEP.format("overwritten-secret"),
     "dropped-table-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
     "dropped-column-blocks-deletes": f"{_UNENFORCE} Old code can then read a key whose row is gone.",
     "late-cascade": (

@@ -50,8 +50,7 @@ class StepsError(SyzygyError):
 
 
 def chosen_format() -> int:
-    """Released versions refuse format 2, so a project must ask for it."""
-    value = getattr(settings, FORMAT_SETTING, 1)
+    value = getattr(settings, FORMAT_SETTING, 2)
     if type(value) is not int or value not in (1, 2):
         raise ConfigurationError(f"{FORMAT_SETTING} must be 1 or 2, not {value!r}")
     return value

@@ -12,7 +12,7 @@
 --   D  Every column.
 --   I  The key, so that a row which the step adds and deletes does not return. After a D it may replace a row, and has every column.
 -- A row above the "row limit" has no U or D, and is a gap.
--- Its comment is that of a copy, with the "loss" change.
+-- Its comment is that of a copy, with the "loss" change. Its "sources" are the tables that have entries, as copy_readers.sql takes them.
 -- While the log is open, it has functions whose names begin with its own. Nothing depends on the table, so it can be dropped at any time.
 
 --- logged changes
@@ -94,8 +94,8 @@ begin
 end
 
 --- open change log
--- A block. The request is {"application", "migration", "direction", "seconds", "limit", "resume"}, and the result {"log"}. With "resume", it
--- continues the step's last log, unless that is finished or a restore has read it.
+-- A block. The request is {"application", "migration", "direction", "seconds", "limit", "resume", "relations"}, and the result {"log"}. With "resume",
+-- it continues the step's last log, unless that is finished or a restore has read it. "relations" has the OIDs of the tables to be armed first.
 declare
   {enter block}
   {requested log}
@@ -104,6 +104,8 @@ declare
   is_published boolean;
   gaps jsonb := '[]';
   statement text;
+  shared regclass;
+  readers oid[];
 begin
   select relname, oid into log, log_table
   from (select * from {copies} kept where description @> step and description ->> 'loss' = 'change'
@@ -148,6 +150,11 @@ for statement in
 loop
   execute statement;
 end loop;
+-- Each table that is armed or changed later can only remove readers.
+shared := log_table;
+readers := array(select role_id from {possible readers} where not exists (select from pg_class t
+  where t.oid = any (array(select jsonb_array_elements_text(request -> 'relations')::oid)) and not {role reads table}));
+{set readers};
 about := step || '{"loss": "change", "rows": 0, "tables": [], "gaps": []}'
   || '{"schema": "", "table": "", "columns": [], "moves": true, "storage": {"0": "0"}}'  -- so that 0.5.0 skips it until it expires
   || jsonb_build_object('oid', log_table::oid, 'copied_at', extract(epoch from now())::bigint);
@@ -174,6 +181,7 @@ execute format('comment on function syzygy_dropped.%s_watch is %L', log, 'syzygy
 
 --- record gaps
 -- A block. The request is {"log", "gaps"}. A gap has a "reason", which is a clause for messages, and a "table" unless it concerns the whole step.
+-- It may also have a "gap cause".
 declare
   {enter block}
   {requested log}

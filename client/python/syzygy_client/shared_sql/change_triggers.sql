@@ -160,8 +160,9 @@ begin
 end
 
 --- prepare trigger
--- A block: the part of "arm table" that needs no lock on the table.
+-- A block: the part of "arm table" that needs no lock on the table. Raises SY006 if the request's "discard" names the table.
 declare
+  is_visible pg_catalog.bool := pg_catalog.pg_table_is_visible((pg_catalog.current_setting('syzygy.request')::jsonb ->> 'relation')::oid);
   fresh pg_catalog.int4[] := array(
     select attnum from pg_catalog.jsonb_to_recordset(pg_catalog.current_setting('syzygy.request')::jsonb -> 'fresh') f ("table" text, "column" name)
     join pg_catalog.pg_attribute on attrelid = (pg_catalog.current_setting('syzygy.request')::jsonb ->> 'relation')::oid and attname = "column"
@@ -172,7 +173,14 @@ declare
   routine text := format('syzygy_dropped.%I', log || '_' || relation::oid);
   known int;
   layout_entry text;
+  shared regclass := log_table;
+  sources jsonb := jsonb_build_object(relation::oid, '');
 begin
+  if exists (select from pg_class c join pg_namespace n on n.oid = relnamespace where c.oid = relation
+    and request -> 'discard' ?| array[nspname || '.' || relname, case when is_visible or nspname = 'public' then relname::text end])
+  then
+    raise sqlstate 'SY006' using message = 'no copy of this table is wanted';
+  end if;
   select coalesce((select min(attnum) - 1 from pg_attribute where attrelid = relation and request -> 'added' ? attname), relnatts) into known
   from pg_class where oid = relation;
   if found then
@@ -183,6 +191,8 @@ begin
       into layout_entry using log, relation, known, fresh;
     execute format('insert into syzygy_dropped.%I (entries) values ($1)', log) using layout_entry;
     execute format('grant execute on function %s to public', routine);  -- for the role that adds a partition
+    -- Within the step's transaction, this would lock out the connection that arms the other tables. "describe changes" makes up for it.
+    if not request ? 'added' then {narrow readers}; end if;
     -- At the end of the step, "describe changes" would have to wait for a dump that has begun meanwhile.
     if not request ? 'added' and (select bool_or(relrowsecurity) and not bool_or(relrowsecurity and oid = log_table) from pg_class
                                   where oid in (relation, log_table)) then

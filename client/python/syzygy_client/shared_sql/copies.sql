@@ -41,6 +41,7 @@ select /* syzygy */ pg_catalog.count(pg_catalog.set_config(name, value, true)) f
 
 --- remove unused copies
 -- A block. The request is {"application"}. Run it only where no step of that application can be running: behind its fence, or in its only applier.
+-- It also follows each step that has taken a copy, and so ends with {review readers}.
 declare
   unused regclass;
 begin
@@ -50,6 +51,7 @@ begin
   loop
     execute format('drop table %s', unused);
   end loop;
+  {review readers};
 end
 
 --- await restore

@@ -6,7 +6,8 @@ select ({table description}) || jsonb_build_object(
   'oid', copy::oid, 'application', request -> 'application', 'migration', request -> 'migration', 'direction', request -> 'direction',
   'loss', request -> 'loss', 'rows', row_count, 'copied_at', extract(epoch from now())::bigint, 'expires_at', floor(extract(epoch from expires_at)),
   'moves', request -> 'moves', 'casts', request -> 'casts',
-  'storage', (select jsonb_object_agg(oid, relfilenode) from pg_class where oid = any (tree)),
+  -- A restore overwrites values in place, and its copy must not pass for one whose original is intact.
+  'storage', case when starts_empty then '{"0": "0"}' else (select jsonb_object_agg(oid, relfilenode) from pg_class where oid = any (tree)) end,
   'key', (select jsonb_build_object('columns', key, 'index', indexrelid, 'constraint', k.oid, 'primary', case when indisprimary then k.conname end)
     from pg_index left join pg_constraint k on k.conrelid = indrelid and k.conindid = indexrelid and k.contype in ('p', 'u')
     where indexrelid = (request ->> 'key')::oid))

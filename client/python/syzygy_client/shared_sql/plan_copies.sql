@@ -87,7 +87,7 @@ from (select id, number, 'drop', null::text[], false from removed where class_id
       union select relation, number, kind, null, true from jsonb_to_recordset($1::jsonb -> 'found') f (relation oid, number int, kind text)
         where kind <> 'rekey'
      ) e (relation, number, kind, types, is_found)
-join lateral (select * from pg_class where oid = e.relation offset 0) c on c.relkind in ('r', 'p') and c.relpersistence <> 't'
+join lateral (select * from pg_class where oid = e.relation offset 0) c on {may lose data}
 join pg_namespace n on n.oid = c.relnamespace and n.nspname <> 'syzygy_dropped'
 left join pg_attribute a on a.attrelid = e.relation and a.attnum = e.number
 cross join lateral ({object names}) names

@@ -3,6 +3,7 @@
 --- take copy
 -- A block. The request is one of the copies of "plan copies", with "application", "migration", "direction", "seconds" and "limit" (in bytes) added.
 -- The result is {"name", "rows", "expires_at"}, or {} if there is no value to keep. Raises SY003 if the copy would exceed the limit.
+-- With the "loss" overwrite, the copy starts empty, for a restore to add the values that it replaces.
 declare
   request jsonb := current_setting('syzygy.request');
   source pg_class;
@@ -10,6 +11,7 @@ declare
   key int[] := array(select unnest(indkey[0:indnkeyatts - 1]) from pg_index where indexrelid = (request ->> 'key')::oid);
   omitted int[] := array(select jsonb_array_elements_text(request -> 'omitted')::int);
   bytes_max bigint := request ->> 'limit';
+  starts_empty boolean := request ->> 'loss' = 'overwrite';
   tree oid[];
   copied int[];
   rows_of text;
@@ -23,6 +25,8 @@ declare
   row_count bigint;
   expires_at timestamptz := now() + make_interval(secs => (request ->> 'seconds')::float8);
   statement text;
+  shared regclass;
+  readers oid[];
 begin
   select * into strict source from pg_class where oid = (request ->> 'relation')::oid;
   tree := source.oid || array(select relid::oid from pg_partition_tree(source.oid) where level > 0);
@@ -38,11 +42,11 @@ begin
     where attrelid = source.oid and attnum > 0 and not attisdropped and attnum <> all (omitted)
       and (lost = '{}' or key = '{}' or attnum = any (lost || key));
   execute format('select /* syzygy */ exists (select from %s where %s)', rows_of, has_value) into answer;
-  if not answer or copied is null then
+  if not (answer or starts_empty) or copied is null then
     perform set_config('syzygy.result', '{}', true);
     return;
   end if;
-  if (select sum(pg_table_size(id)) from unnest(tree) id) > bytes_max then
+  if not starts_empty and (select sum(pg_table_size(id)) from unnest(tree) id) > bytes_max then
     execute format('select /* syzygy */ exists (select from (select sum(28 + %s) over (rows unbounded preceding) from %s) so_far (bytes) '
       'where bytes > %s)', sizes, rows_of, bytes_max) into answer;
     if answer then raise sqlstate 'SY003' using message = 'the copy would exceed its limit'; end if;
@@ -51,8 +55,8 @@ begin
   {create schema of copies}
   copy_name := left(regexp_replace(lower(concat_ws('_', source.relname, (select attname from pg_attribute
     where attrelid = source.oid and array[attnum::int] = lost))) collate "C", '[^a-z0-9]+', '_', 'g'), 32) || '_' || txid_current();
-  execute format('create /* syzygy */ %s table syzygy_dropped.%I using heap as select %s from %s',
-    case when is_published then 'unlogged' end, copy_name, selected, rows_of);
+  execute format('create /* syzygy */ %s table syzygy_dropped.%I using heap as select %s from %s %s',
+    case when is_published then 'unlogged' end, copy_name, selected, rows_of, case when starts_empty then 'limit 0' end);
   get diagnostics row_count = row_count;
   copy := format('syzygy_dropped.%I', copy_name);
   if pg_table_size(copy) > greatest(bytes_max, 65536) then raise sqlstate 'SY003' using message = 'the copy would exceed its limit'; end if;
@@ -65,16 +69,11 @@ begin
   loop
     execute statement;
   end loop;
-  for statement in
-    select format('grant select on %s to %s', copy, {grantee})
-    from (select grantee from aclexplode(coalesce(source.relacl, acldefault('r', source.relowner)))
-          union select grantee from pg_attribute, aclexplode(attacl) where attrelid = source.oid) candidates
-    left join pg_roles on pg_roles.oid = grantee
-    where has_schema_privilege(coalesce(rolname, 'public'), source.relnamespace, 'usage') and (not answer or rolbypassrls)
-      and (select bool_and(has_column_privilege(coalesce(rolname, 'public'), source.oid, number::int2, 'select')) from unnest(copied) number)
-  loop
-    execute statement;
-  end loop;
+  shared := copy;
+  readers := array(select role_id from {possible readers}
+    where has_schema_privilege(role_id, source.relnamespace, 'usage') and (bypasses or not answer)
+      and (select bool_and(has_column_privilege(role_id, source.oid, number::int2, 'select')) from unnest(copied) number));
+  {set readers};
 
   execute format('comment on table %s is %L', copy, 'syzygy:copy 1 ' || jsonb_strip_nulls(({description}))::text);
   perform set_config('syzygy.result', jsonb_build_object('name', copy::text, 'rows', row_count,
@@ -103,6 +102,10 @@ exists (select from pg_type t left join pg_type element on element.oid = t.typel
 not exists (select from pg_catalog.jsonb_array_elements_text($1::jsonb) name
   where coalesce(pg_catalog.pg_relation_size(pg_catalog.to_regclass(name)), 0) = 0)
 
+--- may lose data
+-- A condition on the row `c` of pg_class. The Django package drops its own tables within a migration, once it has emptied them.
+(c.relkind in ('r', 'p') and c.relpersistence <> 't' and c.relname not in ('syzygy_steps', 'syzygy_begun_removals', 'syzygy_kept_defaults'))
+
 --- watch losses
 -- Precedes the step's statements, in its transaction. The cursor sees the catalog as it is now, but reads the locks only when it is fetched.
 declare /* syzygy */ syzygy_before no scroll cursor for
@@ -110,7 +113,7 @@ select pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object('relation', c.oid, 'no
   select pg_catalog.jsonb_object_agg(attnum, pg_catalog.concat(atttypid, ' ', atttypmod)) from pg_catalog.pg_attribute
   where attrelid = c.oid and attnum > 0 and not attisdropped)))
 from pg_catalog.pg_class c
-where c.relkind in ('r', 'p') and c.relpersistence <> 't' and c.oid = any (array(
+where {may lose data} and c.oid = any (array(
   select relation from pg_catalog.pg_lock_status() where pid = pg_catalog.pg_backend_pid() and mode = 'AccessExclusiveLock'))
 
 --- check losses

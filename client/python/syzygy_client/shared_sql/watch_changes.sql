@@ -82,9 +82,12 @@ pg_catalog.jsonb_build_object('relation', c.oid, 'schema', n.nspname, 'name', c.
 --              "pause" and "resume" surround statements whose changes are neither kept nor gaps.
 --   log        Its name, or null.
 --   schema     That of Syzygy's own tables.
---   excused    The tables that could not be armed, by OID, with the cause: lock, privilege or refused.
+--   excused    The tables that could not be armed, by OID, with the cause: lock, privilege, refused or discarded.
 --   may_rerun  Raise SY004 if arming more tables would help. The detail lists them as "forecast changes" does.
---   require    Raise SY005 instead of recording a gap.
+--   require    Accept no gap but a discarded table. A gap for a lock or the size limit is never accepted. Either raises SY005, with
+--              {"gaps", "bytes"} as its detail.
+--   sample     {"scale", "limit"}: the transaction has changed one row in "scale", and will be rolled back. If all rows would clearly exceed the
+--              limit, the log counts as full, and "bytes" is the estimate.
 --   is_batch   With "may_rerun", do not read every table's counter first. At worst, a table is then armed needlessly.
 declare
   {enter block}
@@ -99,6 +102,10 @@ declare
   gaps jsonb := '[]';
   unkept_deletes jsonb := '{}';  -- its keys are the OIDs of the tables whose gap may include deleted rows
   tables jsonb := '[]';
+  refused jsonb;  -- those of the gaps that stop the step
+  estimate numeric;
+  shared regclass := log_table;
+  sources jsonb := '{}';
   answer boolean;
   prepared text;
 begin
@@ -171,6 +178,7 @@ perform set_config('syzygy.watched', (state || jsonb_build_object('triggers', tr
 --- gap reason
 -- Of the table `touched`, or NULL.
 case when touched.is_seen then case
+    when estimate is not null then 'a sample shows that the copy would exceed its size limit'
     when current_setting('syzygy.log_is_full') = 'on' then 'the copy reached its size limit'
     when exists (select from unnest(touched.id::oid || {attached tables}) logged where current_setting('syzygy.oversized_' || logged, true) = 'on')
       then 'a row exceeded the fixed limit of 3 MB for one row' end
@@ -178,11 +186,17 @@ case when touched.is_seen then case
   when triggers ? touched.id then 'rows changed while the keeping trigger was disabled or missing'
   else (select {unarmed reason} from (select request -> 'excused' ->> touched.id) given (excuse)) end
 
+--- gap cause
+-- Of the table `touched`, if the operator can close or has chosen its gap: limit, lock or discarded. Otherwise NULL.
+case when touched.is_seen then case when current_setting('syzygy.log_is_full') = 'on' then 'limit' end
+  when request -> 'excused' ->> touched.id in ('lock', 'discarded') then request -> 'excused' ->> touched.id end
+
 --- unarmed reason
 -- Given `excuse`, one of the causes in "excused", or NULL.
 case excuse
   when 'lock' then 'the table stayed locked, so the keeping trigger could not be added'
   when 'privilege' then 'this role does not own the table'
+  when 'discarded' then 'their copy was discarded on request'
   when 'refused' then 'the server refused the keeping trigger'
   else 'the change was not foreseen, so the table had no keeping trigger' end
 
@@ -190,17 +204,31 @@ case excuse
 -- Those that the step has made partitions of `touched` after they were armed. Their entries have their own OID.
 array(select tgrelid from {log triggers} own where tgparentid = 0 and pg_partition_root(tgrelid) = touched.id::oid)
 
+--- judge sample
+-- A few rows say too little, and the margin allows for the error of a sample.
+execute format('select sum(bytes - coalesce(earlier_bytes, 0)) * $1 from '
+  '(select max(kept) as kept, max(bytes) as bytes from %1$s) total, '
+  '(select max(kept) as earlier_rows, max(bytes) as earlier_bytes from %1$s where xact <> txid_current()) earlier '
+  'where kept - coalesce(earlier_rows, 0) >= 20 and (bytes - coalesce(earlier_bytes, 0)) * $1 > 1.25 * $2', log_table) into estimate
+  using (request -> 'sample' ->> 'scale')::numeric, (request -> 'sample' ->> 'limit')::numeric;
+if estimate is not null then perform set_config('syzygy.log_is_full', 'on', true); end if;
+
 --- settle changes
 if log_table is not null then
   execute format('select syzygy_dropped.%I()', log || '_store');
   about := {log description};
+  if request ? 'sample' then
+    {judge sample}
+  end if;
 end if;
 for touched in
   select key as id, value::boolean as is_seen, concat_ws('.', nullif(n.nspname, 'public'), c.relname) as name, {table reference} as reference
   from jsonb_each(changed) join pg_class c on c.oid = key::oid join pg_namespace n on n.oid = c.relnamespace order by 3
 loop
   if not touched.is_seen and not (triggers || coalesce(request -> 'excused', '{}')) ? touched.id then unarmed := unarmed || touched.reference; end if;
-  gaps := gaps || jsonb_path_query_array(jsonb_build_object('table', touched.name, 'reason', {gap reason}), '$ ? (@.reason != null)');
+  gaps := gaps || jsonb_path_query_array(
+    jsonb_strip_nulls(jsonb_build_object('table', touched.name, 'reason', {gap reason}, 'cause', {gap cause})), '$ ? (exists (@.reason))');
+  sources := sources || jsonb_build_object(touched.id, touched.reference -> 'schema');
   if gaps -> -1 ->> 'table' = touched.name and exists (
     select from unnest(touched.id::oid || array(select relid::oid from pg_partition_tree(touched.id::oid))) part
     where pg_stat_get_xact_tuples_deleted(part) > 0 or current_setting('track_counts') = 'off')
@@ -220,9 +248,11 @@ if unarmed <> '[]' and request -> 'may_rerun' = 'true' then
   end loop;
   raise sqlstate 'SY004' using message = 'the migration changes rows of which there is no copy', detail = unarmed;
 end if;
-if gaps <> '[]' and request -> 'require' = 'true' then
-  raise sqlstate 'SY005' using message = (
-    select string_agg(format('could not keep the changed rows of %s: %s', gap ->> 'table', gap ->> 'reason'), '; ') from jsonb_array_elements(gaps) gap);
+refused := jsonb_path_query_array(gaps, case when request -> 'require' = 'true' then '$[*] ? (!exists (@.cause) || @.cause != "discarded")'
+  else '$[*] ? (@.cause == "lock" || @.cause == "limit")' end::jsonpath);
+if refused <> '[]' then
+  raise sqlstate 'SY005' using message = 'the migration changes rows that could not be kept',
+    detail = jsonb_build_object('gaps', refused, 'bytes', coalesce(estimate, 0)::bigint);
 end if;
 if log_table is not null then
   {describe changes}
@@ -240,8 +270,9 @@ then
     execute format('alter table %s enable row level security', log_table);
   end if;
   {lock log description}
+  {narrow readers};
   {add gaps}
-  about := about - 'restored' || jsonb_build_object('tables', (about -> 'tables') || tables,
+  about := about - 'restored' || jsonb_build_object('tables', (about -> 'tables') || tables, 'sources', coalesce(about -> 'sources', '{}') || sources,
     'unkept_deletes', coalesce(about -> 'unkept_deletes', '{}') || unkept_deletes,
     'expires_at', floor(extract(epoch from clock_timestamp())) + (about -> 'seconds')::numeric);
   {write log description}

@@ -22,6 +22,12 @@ struct Batch {
   std::string locking_sql = {};                     // runs before `sql`, if it is given
 };
 
+// A batch of rows from all over the table, which moves no cursor and is never committed.
+struct SampleBatch {
+  Batch batch;
+  double scale = 1;  // the table's rows for each one of the sample
+};
+
 class BackfillCursor {
  public:
   virtual ~BackfillCursor() = default;
@@ -29,6 +35,8 @@ class BackfillCursor {
   [[nodiscard]] virtual BatchLimits limits() const = 0;
   // nullopt: the table is done. REQUIRES: no transaction.
   virtual db::Sql<std::optional<Batch>> next(std::uint64_t size) = 0;
+  // nullopt if this cursor takes none. Only for PostgreSQL.
+  [[nodiscard]] virtual std::optional<SampleBatch> sample() const { return std::nullopt; }
   // The condition that the server has the same position. A crash or a failover can lose the last batches.
   [[nodiscard]] virtual db::Query is_current() const = 0;
   // Deferred. Runs the batch's statement as statement `index` of the step, in the caller's transaction.

@@ -116,6 +116,24 @@ class KeyCursor final : public BackfillCursor {
     return batch;
   }
 
+  // The rows of one page are often alike, so it takes a few from each of many pages.
+  [[nodiscard]] std::optional<SampleBatch> sample() const override {
+    constexpr double kRowsRead = 30'000;
+    constexpr double kRowsChanged = 1'000;
+    const auto total = static_cast<double>(std::max<std::uint64_t>(record_.total, 1));
+    const double of_pages = std::min(1.0, kRowsRead / total);
+    const double of_rows = std::min(1.0, kRowsChanged / (total * of_pages));
+    const std::string rows = fmt::format(
+        "({}) IN (WITH syzygy_sample AS MATERIALIZED (SELECT {} FROM {} t TABLESAMPLE SYSTEM ({}) "
+        "WHERE pg_catalog.random() < {}) SELECT * FROM syzygy_sample)",
+        migration::join_key(key_columns(record_.key, statement_.qualifier)),
+        migration::join_key(key_columns(record_.key, "t")), from_clause(statement_), 100 * of_pages, of_rows);
+    SampleBatch sample;
+    sample.batch.sql = statement_.within(rows);
+    sample.scale = 1 / (of_pages * of_rows);
+    return sample;
+  }
+
   [[nodiscard]] db::Query is_current() const override { return table_.has_position(record_.step.id, record_.position); }
 
   // The planner misjudges a range of a composite key, and of a table without statistics. A join is left to it where

@@ -14,6 +14,7 @@ namespace {
 constexpr Duration kRowWait{20};          // for a locked row, while the batch holds others
 constexpr Duration kHeartbeatEvery{500};  // unless batches are committed
 constexpr Duration kShowEvery{200};
+constexpr Duration kSampleTimeMax{500};  // it holds the locks of its rows meanwhile
 
 std::string waiting_reason(const history::BackfillRecord& record) {
   if (record.control != history::BackfillControl::kPause) return record.throttle.detail;
@@ -54,6 +55,7 @@ BackfillLoop::Ending BackfillLoop::run() {
                          {"count", std::to_string(record_.total)}}});
   }
   EarlyResult refused = changes_.start(record_.settings);
+  if (!refused && record_.done == 0) refused = check_size_of_copy();
   Ending ending = refused ? Ending{std::move(*refused)} : loop();
   const auto* end = std::get_if<BackfillEnd>(&ending);
   const bool is_complete = end != nullptr && *end == BackfillEnd::kComplete;
@@ -64,6 +66,32 @@ BackfillLoop::Ending BackfillLoop::run() {
     release(ending);
   }
   return ending;
+}
+
+// Only running the statement shows which rows it really changes, with their cascades and triggers. Without an answer,
+// as for a locked row, the batches begin, and stop at the limit.
+EarlyResult BackfillLoop::check_size_of_copy() {
+  const std::optional<SampleBatch> sample = changes_.may_exceed_limit(record_.total) ? cursor_.sample() : std::nullopt;
+  if (!sample) return std::nullopt;
+  const TransactionBody body = [&](const db::RunOptions& waits) -> db::Sql<void> {
+    SYZYGY_TRY(changes_.begin());
+    SYZYGY_TRY(db_.table_locking()->limit_lock_wait(kRowWait));
+    SYZYGY_TRY(db_.backfilling().limit_statement_time(kSampleTimeMax));
+    SYZYGY_TRY(cursor_.submit(sample->batch, setup_.index, waits));
+    SYZYGY_TRY(changes_.end_sample(sample->scale));
+    return db_.require({"false"});  // so that the server rolls back at once
+  };
+  const TransactionSpec transaction{.kill_points = {"target_changes_before_commit", "target_changes_after_commit"},
+                                    .left = Leftover::kResumes,
+                                    .guard = setup_.guard,
+                                    .flushes = false};
+  auto tried = runner_.attempt(transaction, callbacks_, body);
+  db_.rollback();
+  if (tried) return std::nullopt;
+  const db::SqlError& error = tried.error();
+  const bool is_interrupted = error.kind == db::SqlError::Kind::kLost || error.kind == db::SqlError::Kind::kCancelled;
+  if (!is_interrupted && error.state != db::ChangeLog::kGapRefused) return std::nullopt;
+  return changes_.recover(runner_.result_of({error, std::nullopt, "a sample of the rows"}, Leftover::kResumes));
 }
 
 BackfillLoop::Ending BackfillLoop::loop() {
@@ -83,7 +111,12 @@ BackfillLoop::Ending BackfillLoop::loop() {
     Rejection refused = rejection_of(std::move(taken.error()), setup_.index, "the history update");
     if (!waiter_->retries(refused, db::since(began))) {
       if (refused.error.kind == db::SqlError::Kind::kCancelled) return ApplyResult{Cancelled{false}};
-      if (auto ended = changes_.recover(runner_.result_of(refused, Leftover::kResumes))) return std::move(*ended);
+      auto ended = changes_.recover(runner_.result_of(refused, Leftover::kResumes));
+      if (!ended) continue;
+      const auto* const failed = std::get_if<StepFailed>(&*ended);
+      if (failed != nullptr && !failed->sql_state.empty() && refused.error.coded.code.empty())
+        error_without_rows_ = refused.error.without_rows;
+      return std::move(*ended);
     }
   }
 }
@@ -229,10 +262,14 @@ void BackfillLoop::release(const Ending& ending) {
   const auto* result = std::get_if<ApplyResult>(&ending);
   if (const auto* failed = result != nullptr ? std::get_if<StepFailed>(result) : nullptr) record_.error = failed->cause;
   if (setup_.recorded && db_.connected()) {
+    // Roles that may not read the table read this row.
+    history::BackfillRecord stored = record_;
+    if (!error_without_rows_.empty()) stored.error = error_without_rows_;
     auto done = db_.begin_write();
-    if (done) done = backfills_.write_released(record_);
+    if (done) done = backfills_.write_released(stored);
     if (done) done = db_.commit_unflushed({});
     if (!done) db_.rollback();
+    backfills_.hide_cursor(record_);
   }
   if (result != nullptr && std::holds_alternative<Cancelled>(*result)) db_.disconnect();
   record_.incarnation = {};

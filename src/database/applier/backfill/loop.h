@@ -40,6 +40,7 @@ class BackfillLoop {
  private:
   using Turn = db::Sql<std::optional<Ending>>;  // nullopt: continue
 
+  EarlyResult check_size_of_copy();
   Ending loop();
   Turn turn();
   Turn run_batch();
@@ -73,6 +74,7 @@ class BackfillLoop {
   Duration report_at_;                 // of the next line about progress
   std::string reason_reported_;        // for waiting
   std::optional<db::Deadline> reason_fresh_;
+  std::string error_without_rows_;  // of the server's error that has ended the loop
 };
 
 }  // namespace syzygy::applier

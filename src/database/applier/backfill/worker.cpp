@@ -51,6 +51,7 @@ Result<BackfillEnd> BackfillWorker::run() {
   auto claimed = table ? claim(queued) : std::unexpected(table.error());
   if (!claimed) return std::unexpected(db::to_error(claimed.error(), db_, "claim backfill " + work_.id.value));
   if (!*claimed) return BackfillEnd::kUnavailable;
+  backfills_.hide_cursor(**claimed);
   return run_batches(**claimed, std::move(*statement), **table);
 }
 
@@ -127,9 +128,9 @@ Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record,
   auto changes = db::change_options_in(db_, record.settings);
   if (!changes)
     return std::unexpected(db::to_error(changes.error(), db_, "read the settings of backfill " + work_.id.value));
-  if (work_.changes && changes->mode != db::KeepChanged::kOff) {
-    changes->mode = work_.changes->mode;
-    changes->bytes_max = work_.changes->bytes_max;
+  if (changes->mode != db::KeepChanged::kOff) {
+    changes->mode = work_.keep_changed.value_or(changes->mode);
+    changes->bytes_max = work_.copy_bytes_max.value_or(changes->bytes_max);
   }
   const ApplyOptions options{.allows_filtered_rows = true,  // the record's settings have decided that
                              .keep = {.changes = std::move(*changes)}};
@@ -144,6 +145,7 @@ Result<BackfillEnd> BackfillWorker::run_batches(history::BackfillRecord& record,
   const ApplyResult result = complete(runner, record, record.age + db::since(began));
   record.complete = std::holds_alternative<Applied>(result);
   report(progress_, {.kind = Progress::Kind::kBackfill, .text = {}, .blocker = std::nullopt, .backfill = &record});
+  if (record.complete) backfills_.forget_cursors();
   if (record.complete) report_rematches(runner, record, 0);
   return end_of_work(result);
 }

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "applier/copy_messages.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
 #include "base/join.h"
@@ -13,8 +14,8 @@
 namespace syzygy::applier {
 namespace {
 
-constexpr int kRerunsMax = 2;             // of one transaction; after that, a table without a trigger is a gap
-constexpr Duration kTryPatience{30'000};  // the step itself may need none of these locks
+constexpr int kRerunsMax = 2;  // of one transaction; after that, a table without a trigger is a gap
+constexpr std::uint64_t kLikelyEntryBytesMax = 4096;  // longer entries reach the limit without an estimate
 
 std::vector<db::ChangeGap> gaps_outside_transaction(const db::ChangeForecast& forecast, bool runs_code) {
   const std::string reason = "the step runs outside a transaction";
@@ -43,7 +44,7 @@ class GapNamingOperation final : public Operation {
 }  // namespace
 
 ChangeKeeper::ChangeKeeper(StepRunner& runner, Route route)
-    : runner_(runner), route_(route), patience_left_(patience_within(kTryPatience, runner.session().options())) {
+    : runner_(runner), route_(route), patience_left_(runner.session().options().lock_patience) {
   watch_.refuses_gaps = options_.mode == db::KeepChanged::kRequire;
   watch_.is_batch = route == Route::kBatches;
 }
@@ -95,13 +96,14 @@ db::Sql<void> ChangeKeeper::open() {
   const bool resumes = route_ != Route::kTransaction || !watch_.log.empty();
   std::string name;
   const auto open_log = [&]() -> db::Sql<void> {
-    name = SYZYGY_TRY(log_.open(step_.step, options_, resumes));
+    name = SYZYGY_TRY(log_.open(step_.step, options_, resumes, armed_));
     std::vector<std::string_view> texts;
     for (const migration::Statement& statement : step_.statements) texts.emplace_back(statement.text);
     if (!settings_.empty()) SYZYGY_TRY(db_.write({settings_}));  // a worker may have another search path
     return log_.note_reads(name, texts);
   };
   SYZYGY_TRY(triggers_.transact(open_log));
+  db_.keeping()->note_copy();
   if (name != watch_.log) finish(false);  // that log has been purged, or a restore has read it
   watch_.log = std::move(name);
   return {};
@@ -114,26 +116,27 @@ EarlyResult ChangeKeeper::arm(const std::vector<db::ChangedTable>& tables) {
   }
   if (armed_.empty()) return std::nullopt;
   if (const auto opened = open(); !opened) return continue_without_log(opened.error());
+  const bool waits_for_ever = runner_.session().options().lock_patience.count() == 0;
   const db::Deadline deadline(patience_left_);
   for (const db::ChangedTable& table : armed_) {
     if (watch_.excused.contains(table.oid)) continue;
-    const Duration patience = watch_.refuses_gaps ? runner_.session().options().lock_patience : share_of(deadline);
+    const Duration patience = waits_for_ever ? Duration{0} : share_of(deadline);
     const auto added = triggers_.add(watch_.log, table, options_.fresh, patience);
     patience_left_ = deadline.left();
     if (added) continue;
     if (auto ended = interrupted_by(added.error())) return ended;
-    watch_.excused[table.oid] = added.error().kind;  // a gap only if its rows do change
+    watch_.excused[table.oid] = added.error();  // a gap only if its rows do change
   }
   return std::nullopt;
 }
 
 EarlyResult ChangeKeeper::accept_gaps(const std::vector<db::ChangeGap>& gaps) {
   if (gaps.empty()) return std::nullopt;
-  if (watch_.refuses_gaps) return refusal("cannot keep " + join_text(gaps, "; ", gap_text));
+  if (watch_.refuses_gaps) return refusal({gaps});
   for (const db::ChangeGap& gap : gaps)
     report(context_.progress, Progress::Kind::kWarning, "cannot keep " + gap_text(gap));
   const auto recorded = triggers_.transact([&]() -> db::Sql<void> {
-    const std::string log = SYZYGY_TRY(log_.open(step_.step, options_, true));
+    const std::string log = SYZYGY_TRY(log_.open(step_.step, options_, true, {}));
     SYZYGY_TRY(log_.record_gaps(log, gaps));
     SYZYGY_TRY(log_.close(log, false));
     return {};
@@ -146,9 +149,21 @@ EarlyResult ChangeKeeper::continue_without_log(const db::SqlError& error) {
   const std::string reason = error.kind == db::SqlError::Kind::kPermissionDenied
                                  ? "this role may not create tables in the schema " + std::string(db::kDroppedSchema)
                                  : error.message;
-  const std::string what = "cannot keep " + gap_text({join_text(armed_, ", ", name_in_gaps), reason});
-  if (watch_.refuses_gaps) return refusal(what);
-  report(context_.progress, Progress::Kind::kWarning, what);
+  db::ChangeGap gap{join_text(armed_, ", ", name_in_gaps), reason};
+  if (error.kind == db::SqlError::Kind::kLockTimeout) {
+    // Nothing is lost if the operator wants no copy of any of these tables.
+    const std::vector<std::string>& discarded = runner_.session().options().keep.discard;
+    db::RefusedGaps refused;
+    for (const db::ChangedTable& table : armed_) {
+      const std::string name = name_in_gaps(table);
+      if (std::ranges::count(discarded, name) == 0)
+        refused.gaps.push_back({name, "their copy stayed locked", db::ChangeGap::Cause::kLock});
+    }
+    if (!refused.gaps.empty()) return refusal(refused);
+  } else if (watch_.refuses_gaps) {
+    return refusal({{std::move(gap)}});
+  }
+  report(context_.progress, Progress::Kind::kWarning, "cannot keep " + gap_text(gap));
   is_watching_ = false;
   return std::nullopt;
 }
@@ -174,10 +189,21 @@ db::Sql<void> ChangeKeeper::end() {
   return drops_idle_triggers_ ? log_.drop_idle_triggers() : db::Sql<void>{};
 }
 
+db::Sql<void> ChangeKeeper::end_sample(double scale) {
+  watch_.sample = db::ChangeWatch::Sample{scale, options_.bytes_max};
+  auto ended = end();
+  watch_.sample.reset();
+  return ended;
+}
+
+bool ChangeKeeper::may_exceed_limit(std::uint64_t rows) const {
+  return is_watching_ && !watch_.log.empty() && rows > options_.bytes_max / kLikelyEntryBytesMax;
+}
+
 EarlyResult ChangeKeeper::recover(ApplyResult result) {
   const auto* const failed = std::get_if<StepFailed>(&result);
   if (failed == nullptr || !is_watching_ || !failed->statement.empty()) return result;
-  if (failed->sql_state == db::ChangeLog::kGapRefused) return refusal(escape_controls(failed->cause));
+  if (failed->sql_state == db::ChangeLog::kGapRefused) return refusal(db::ChangeLog::gaps_in(failed->unkept));
   const bool lacks_triggers = failed->sql_state == db::ChangeLog::kUnarmed ||
                               std::ranges::count(db::ChangeLog::kClosed, std::string_view(failed->sql_state)) > 0;
   if (!lacks_triggers || !watch_.may_rerun) return result;
@@ -197,17 +223,21 @@ void ChangeKeeper::finish(bool is_complete) {
   triggers_.close(std::exchange(watch_.log, ""), is_complete, RemovalDeadlines(runner_.session().options()));
 }
 
-StepFailed ChangeKeeper::refusal(const std::string& what) const {
-  const std::string advice = "Remove the cause and rerun the command, or accept the gap with --keep-changed try.";
+StepFailed ChangeKeeper::refusal(const db::RefusedGaps& refused) const {
+  const std::string advice = advice_on_gaps(refused, options_.bytes_max);
   StepFailed failure;
   failure.file = step_.file;
-  failure.cause = what;
+  failure.cause = "cannot keep " + join_text(refused.gaps, "; ", gap_text);
   failure.nothing_left = !watch_.is_batch;
-  failure.message = step_.file + ": " + what + "\nStep " + step_.step.id.value +
-                    (watch_.is_batch ? " stopped before that batch" : " was not applied") +
-                    ", because keep_changed is \"require\". " + advice;
-  failure.coded =
-      CodedMessage{"COPY_FAILED", {{"object", "the changed rows"}, {"cause", "keep_changed allows no gap"}}};
+  failure.message =
+      step_.file + ": " + failure.cause + "\nStep " + step_.step.id.value +
+      (watch_.is_batch ? " stopped before that batch, and the next run resumes there. " : " was not applied. ") +
+      advice;
+  // Another gap's reason may be the server's message, which the daemon would not redact here.
+  const bool has_own_words = !refused.gaps.empty() && refused.gaps.front().cause != db::ChangeGap::Cause::kOther;
+  failure.coded = CodedMessage{"COPY_FAILED",
+                               {{"object", "the changed rows"},
+                                {"cause", has_own_words ? refused.gaps.front().reason : "keep_changed allows no gap"}}};
   failure.coded.arguments["hint"] = advice;
   return failure;
 }

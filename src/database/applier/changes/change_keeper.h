@@ -1,4 +1,5 @@
-// change_keeper.h - keeps the rows that one step overwrites or deletes, or names the gap (docs/dropped.md).
+// change_keeper.h - keeps the rows that one step overwrites or deletes, or names the gap (docs/dropped.md). A gap
+// that waiting or a higher limit would close stops the step instead.
 //
 // The caller runs start(), then its transactions with begin() and end() around the statements, and at last finish().
 // If a transaction has changed a table that was not foreseen, the server rolls it back, and recover() prepares another
@@ -45,6 +46,11 @@ class ChangeKeeper {
   db::Sql<void> checkpoint() { return log_.watch(db::ChangeWatch::Phase::kCheckpoint, watch_); }
   // REQUIRES: unless it is a batch, deferred triggers have run.
   db::Sql<void> end();
+  // Replaces end() in a batch that changes one row in `scale`, and must be rolled back. It fails as end() does if all
+  // rows would exceed the limit.
+  db::Sql<void> end_sample(double scale);
+  // Whether that many rows could do so.
+  [[nodiscard]] bool may_exceed_limit(std::uint64_t rows) const;
 
  private:
   db::Sql<db::ChangeForecast> forecast(const StepWrites& writes);
@@ -54,7 +60,7 @@ class ChangeKeeper {
   EarlyResult accept_gaps(const std::vector<db::ChangeGap>& gaps);
   EarlyResult continue_without_log(const db::SqlError& error);
   EarlyResult interrupted_by(const db::SqlError& error);
-  [[nodiscard]] StepFailed refusal(const std::string& what) const;
+  [[nodiscard]] StepFailed refusal(const db::RefusedGaps& refused) const;
 
   StepRunner& runner_;
   const Route route_;
@@ -67,7 +73,7 @@ class ChangeKeeper {
   std::string settings_;  // those of a backfill's record
   db::ChangeWatch watch_;
   std::vector<db::ChangedTable> armed_;
-  Duration patience_left_;  // under "try", for all tables and attempts
+  Duration patience_left_;  // for all tables and attempts
   bool is_watching_ = false;
   bool drops_idle_triggers_ = false;
   int reruns_ = 0;

@@ -150,7 +150,11 @@ void remove_keeping_triggers(const StepServices& services, const OnProgress& pro
   const auto logs = db::ChangeLog(db, session.options()).open_logs();
   db.rollback();
   if (!logs) return;
-  KeepingTriggers(session, services.reporter, {}, stop).drop_idle();
+  const OnProgress silently;
+  KeepingTriggers tidying(session, services.reporter, silently, stop);
+  tidying.drop_idle();
+  // A region that only votes may be unable to write.
+  static_cast<void>(tidying.transact([&] { return db::ChangeLog(db, session.options()).review_readers(); }));
   if (logs->empty()) return;
   const auto snapshot = services.reader.snapshot({});
   if (!snapshot) return;

@@ -138,6 +138,7 @@ db::Sql<Result<Adoption>> HistoryAdopter::adopt_first(history::Snapshot& snap,
   adoption.kept = source != nullptr || snap.captured;
   auto written = ledger_.write_adoption(
       source != nullptr ? history::to_text(history::KeptTable{source->tool, source->table}) : "");
+  if (written && source != nullptr) written = ledger_.write_records_ahead_by_default();
   if (written) written = ledger_.write_schema(who);
   if (written) written = ledger_.write_tables(who);
   if (!written) return std::unexpected(written.error());

@@ -266,7 +266,56 @@ Result<history::ListingChange> HistoryEditor::record_ahead(const std::vector<his
                                                            const history::ListingGoal& goal, const std::string& who) {
   // Most callers find nothing to do, and some of them may only read.
   const auto seen = SYZYGY_TRY(reader_.snapshot({}));
-  if (auto change = plan_listing(seen, directory, goal, who); change.empty()) return change;
+  history::ListingChange change = plan_listing(seen, directory, goal, who);
+  if (!change.empty()) change = SYZYGY_TRY(write_listing(directory, goal, who));
+  const auto kept = std::ranges::find_if(seen.foreign, &history::ForeignHistory::kept);
+  if (kept == seen.foreign.end() || !records_ahead(seen)) return change;
+  for (const StepId& id : goal.unfinished) {
+    if (std::ranges::count(change.recorded, id) > 0) continue;
+    const bool has_changed = SYZYGY_TRY(rewrite_checksum({kept->tool, kept->table}, id, directory, who));
+    if (!has_changed) continue;
+    change.table = kept->table;
+    change.rewritten.push_back(id);
+  }
+  return change;
+}
+
+// Each tool stores its checksum in its own way, so this writes the row, and commits only if that has changed it.
+Result<bool> HistoryEditor::rewrite_checksum(const history::KeptTable& kept, const StepId& id,
+                                             const std::vector<history::KnownStep>& directory, const std::string& who) {
+  db::ForeignWrite update;
+  update.queries = history::queries_to_refresh(db_, kept, id, directory);
+  if (update.queries.empty() || session_.identity().standby) return false;
+  const db::RunOptions waits{};  // must outlive the deferred write
+  const auto rewrite = [&]() -> db::Sql<bool> {
+    SYZYGY_TRY(db_.begin_write());
+    SYZYGY_TRY(ledger_.lock_fence(false));
+    const db::Rows before = SYZYGY_TRY(db_.query("select * from " + kept.table));
+    SYZYGY_TRY(db_.write_foreign(update, waits));
+    const db::Rows after = SYZYGY_TRY(db_.query("select * from " + kept.table));
+    if (std::ranges::is_permutation(before, after)) return false;
+    SYZYGY_TRY(ledger_.write_audit(
+        {std::string(history::kRecordRewritten), id, "new checksum in " + kept.table, who, "", Instant{}, Token{}}));
+    SYZYGY_TRY(db_.commit());
+    return true;
+  };
+  return session_.with_retries<bool>("update the migration tool's history", [&]() -> db::Sql<bool> {
+    auto rewritten = rewrite();
+    if (!rewritten.value_or(false)) db_.rollback();
+    using Kind = db::SqlError::Kind;
+    // A region that may only read leaves the row to the others.
+    const bool may_only_read =
+        !rewritten && (rewritten.error().kind == Kind::kPermissionDenied || rewritten.error().kind == Kind::kReadOnly);
+    return may_only_read ? db::Sql<bool>(false) : rewritten;
+  });
+}
+
+bool HistoryEditor::records_ahead(const history::Snapshot& snapshot) const {
+  return options_.records_ahead.value_or(snapshot.records_ahead_by_default);
+}
+
+Result<history::ListingChange> HistoryEditor::write_listing(const std::vector<history::KnownStep>& directory,
+                                                            const history::ListingGoal& goal, const std::string& who) {
   using Change = history::ListingChange;
   return session_.with_retries<Change>("update the migration tool's history", [&]() -> db::Sql<Change> {
     SYZYGY_TRY(db_.begin_write());
@@ -291,8 +340,13 @@ history::ListingChange HistoryEditor::plan_listing(const history::Snapshot& snap
     return history::plan_listing(*snapshot.captured, history::StepStates(snapshot), directory, goal);
   }
   const auto kept = std::ranges::find_if(snapshot.foreign, &history::ForeignHistory::kept);
-  if (!options_.records_ahead || kept == snapshot.foreign.end()) return {};
-  return history::plan_listing(db_, {kept->tool, kept->table}, snapshot, directory, goal, who);
+  if (kept == snapshot.foreign.end()) return {};
+  history::ListingChange change = history::plan_listing(db_, {kept->tool, kept->table}, snapshot, directory, goal, who);
+  // A revert removes the rows that were recorded ahead, whatever the setting is now.
+  if (goal.reverts || records_ahead(snapshot)) return change;
+  history::ListingChange nothing{kept->table};
+  if (!options_.records_ahead) nothing.exposed = std::move(change.recorded);
+  return nothing;
 }
 
 db::Sql<void> HistoryEditor::write_settled(const history::BegunStep& mark, std::string_view who,

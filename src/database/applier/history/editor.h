@@ -34,6 +34,11 @@ class HistoryEditor {
                                               const history::ListingGoal& goal, const std::string& who);
 
  private:
+  [[nodiscard]] bool records_ahead(const history::Snapshot& snapshot) const;
+  Result<history::ListingChange> write_listing(const std::vector<history::KnownStep>& directory,
+                                               const history::ListingGoal& goal, const std::string& who);
+  Result<bool> rewrite_checksum(const history::KeptTable& kept, const StepId& id,
+                                const std::vector<history::KnownStep>& directory, const std::string& who);
   history::ListingChange plan_listing(const history::Snapshot& snapshot,
                                       const std::vector<history::KnownStep>& directory,
                                       const history::ListingGoal& goal, const std::string& who);

@@ -113,10 +113,9 @@ db::Sql<history::Snapshot> HistoryReader::read_history(const RoundId& round) {
   snap.other_schema = std::move(read.other_schema);
   if (std::ranges::any_of(snap.begun, history::is_of_keyed_backfill)) SYZYGY_TRY(add_backfills(snap));
 
-  if (snap.captured || options_.records_ahead) {
-    const auto audit = SYZYGY_TRY(ledger_.audit());
-    snap.recorded_ahead = history::recorded_ahead_in(audit);
-  }
+  snap.recorded_ahead = history::recorded_ahead_in(read.listings);
+  snap.records_ahead_by_default =
+      std::ranges::count(read.listings, history::kRecordsAheadByDefault, &history::AuditEntry::what) > 0;
 
   const auto kept = history::kept_table(fence.kept_table);
   for (history::ForeignHistory& history : snap.foreign) {

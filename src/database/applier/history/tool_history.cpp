@@ -182,6 +182,7 @@ db::Sql<void> ToolHistory::make_new_table(const db::RunOptions& waits) {
   });
   if (made == after.front().end()) return {};
   cache_->table = history::to_text(history::KeptTable{table.tool, made->front()});
+  SYZYGY_TRY(ledger_.write_records_ahead_by_default());
   return db_.write(ledger_.set_kept_table(cache_->table));
 }
 

@@ -157,6 +157,7 @@ EarlyResult KeepingOperation::take(const db::PlannedCopy& copy) {
     return explain(copy, taken.error());
   }
   if (ended || !taken || !*taken) return ended;
+  db_.keeping()->note_copy();
   const db::TakenCopy& kept = taken_.emplace_back(std::move(**taken));
   report(context_.progress, Progress::Kind::kNotice,
          "kept a copy of " + objects + " (" + quantity(kept.rows, "row") + ") until " + kept.expires);

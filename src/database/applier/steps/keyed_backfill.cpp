@@ -34,6 +34,7 @@ ApplyResult KeyedBackfillOperation::apply() {
   }
   if (record_.last_key.empty() && !earlier_) return record_empty();
   if (auto ended = run_.create_table()) return std::move(*ended);
+  backfills_.hide_cursor(record_);
   run_.warn_of_triggers(table->triggers);
 
   record_.background = step_.backfill->background;
@@ -56,7 +57,9 @@ ApplyResult KeyedBackfillOperation::apply() {
   const std::string what = batched_text(*statement);
   const auto cursor = key_cursor(db_, backfills_, std::move(*statement), record_, *table, options_.backfill.batch_rows);
   ApplyResult result = run_.run(*cursor, what);
-  if (record_.complete) report_rematches(runner_, record_, index_);
+  if (!record_.complete) return result;
+  backfills_.forget_cursors();
+  report_rematches(runner_, record_, index_);
   return result;
 }
 

@@ -156,12 +156,15 @@ ApplyResult NonTransactionalOperation::record_failed(StepGuard guard, const Reje
   // The author of a file that was meant to be atomic has not made it safe to repeat.
   const bool meant_atomic = std::ranges::any_of(step_.statements, &migration::Statement::implied);
   if (meant_atomic && finished > 0 && reached.empty()) return runner_.result_of(refused, Leftover::kCannotResume);
+  // Roles that may not read the tables read the mark.
+  const std::string& cause =
+      error.without_rows.empty() || !error.coded.code.empty() ? error.message : error.without_rows;
   const TransactionBody mark = [&](const db::RunOptions&) {
     auto done = db_.reset_session();
     if (done && untouched) return ledger_.forget_begun(step_.step.id);
     if (done)
       done = ledger_.write_begun_ended(step_.step.id,
-                                       resumable && !reached.empty() ? kResumable : std::string_view(error.message));
+                                       resumable && !reached.empty() ? kResumable : std::string_view(cause));
     return done ? ledger_.write_reached(context_.run, step_.step.id, reached) : done;
   };
   // If this fails, the mark also stays, and the next applier reports an unknown outcome.

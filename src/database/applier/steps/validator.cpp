@@ -4,6 +4,7 @@
 
 #include "applier/progress.h"
 #include "applier/repeat.h"
+#include "applier/row_access.h"
 #include "applier/statements.h"
 #include "applier/steps/statement_sender.h"
 #include "migration/effects/effects.h"
@@ -33,7 +34,12 @@ EarlyResult ConstraintValidator::validate(std::size_t index, const migration::Va
   failed->message += "\ndetail: migration " + step_.step.id.value + " was not applied, because the rows of " +
                      validation.table + (about_rows ? " failed verification." : " could not be verified.");
   if (!failed->nothing_left) failed->message += " " + remains;
-  failed->message += "\nhint: " + (about_rows ? validation.hint : "Fix the error and rerun the command.");
+  const auto advice = failed->coded.arguments.find("hint");  // as for row-level security
+  const bool has_advice = advice != failed->coded.arguments.end() &&
+                          db_.classify(failed->sql_state) == db::ErrorClass::kInsufficientPrivilege;
+  failed->message += "\nhint: " + (about_rows   ? validation.hint
+                                   : has_advice ? advice->second
+                                                : "Fix the error and rerun the command.");
   return ended;
 }
 
@@ -83,6 +89,9 @@ db::Sql<void> ConstraintValidator::submit(std::size_t index, const std::vector<s
   }
   if (done) done = waiter.take_locks(index);
   for (const std::string& statement : statements) {
+    const auto access = row_access(statement, migration::analyze_statement(migration::Dialect::kPostgres, statement));
+    const bool is_guarded = access && !context_.options.allows_filtered_rows;
+    if (done && is_guarded) done = db_.visibility()->begin_row_guard(*access, {db::Origin::Part::kMigration, index});
     if (done) done = db_.submit({statement, index}, waits);
   }
   return done ? db_.reset_session() : done;

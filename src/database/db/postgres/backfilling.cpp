@@ -8,6 +8,7 @@
 
 #include "db/postgres/message.h"
 #include "db/quote.h"
+#include "db/shared_sql.h"
 #include "migration/sql/postgres/json.h"
 
 namespace syzygy::db {
@@ -109,6 +110,24 @@ constexpr const char* kCopyPrivileges = R"(declare granted record; begin
     from pg_catalog.pg_class, pg_catalog.aclexplode(coalesce(relacl, pg_catalog.acldefault('r', relowner)))
     where oid = {0}::pg_catalog.regclass
   loop execute pg_catalog.format('grant %s on %s to %s', granted.privilege_type, {1}, granted.who); end loop;
+end)";
+
+// The parts are those of copy_readers.sql.
+constexpr const char* kLimitReaders = R"(declare
+  source pg_catalog.regclass := {source};
+  {enter}
+  shared regclass := {table};
+  readers oid[] := array(select role_id from {roles}, pg_class t where t.oid = source
+    and has_table_privilege(role_id, shared, 'select') and (has_table_privilege(role_id, shared, 'update') or {reads}));
+  limited text := (select string_agg(distinct {grantee}, ', ') from pg_class, aclexplode(relacl)
+    where oid = shared and pg_has_role(relowner, 'usage') and privilege_type = 'SELECT' and grantee <> relowner
+      and grantee <> all (readers) and grantee not in (select oid from pg_roles where rolsuper));
+begin
+  if limited is not null then
+    {set_readers};
+    execute format('grant select (%s) on %s to %s', {columns}, shared, limited);
+  end if;
+  {leave}
 end)";
 
 std::vector<std::vector<std::string>> usable_keys(const Rows& columns) {
@@ -292,6 +311,16 @@ Sql<Rows> PostgresBackfilling::ask(const std::string& query) {
                                        {fmt::format("set local statement_timeout = {}", kUserQueryMax.count())},
                                        {query}}));
   return std::move(all.back());
+}
+
+Sql<void> PostgresBackfilling::limit_readers(const std::string& table, const std::string& columns,
+                                             const std::string& source) {
+  return db_.write({as_do_block(fmt::format(
+      fmt::runtime(kLimitReaders), fmt::arg("table", quoted_literal(table)),
+      fmt::arg("columns", quoted_literal(columns)), fmt::arg("source", quoted_literal(source)),
+      fmt::arg("enter", expanded_sql("enter block")), fmt::arg("leave", expanded_sql("leave block")),
+      fmt::arg("roles", expanded_sql("possible readers")), fmt::arg("reads", expanded_sql("role reads table")),
+      fmt::arg("grantee", expanded_sql("grantee")), fmt::arg("set_readers", expanded_sql("set readers"))))});
 }
 
 Sql<void> PostgresBackfilling::copy_privileges(const std::string& from, const std::string& to) {

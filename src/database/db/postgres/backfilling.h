@@ -26,6 +26,7 @@ class PostgresBackfilling final : public Backfilling {
   Sql<ReplicaLag> replica_lag() override;
   Sql<Rows> ask(const std::string& query) override;
   Sql<void> copy_privileges(const std::string& from, const std::string& to) override;
+  Sql<void> limit_readers(const std::string& table, const std::string& columns, const std::string& source) override;
 
  private:
   Sql<std::vector<Rows>> read_all(const std::string& settings, std::vector<Query> queries);

@@ -15,6 +15,7 @@ namespace {
 
 namespace json = boost::json;
 
+constexpr std::string_view kStateDiscarded = "SY006";
 constexpr std::string_view kQueuedOptions = "'syzygy.keep_changed'";
 
 std::string member_text(const json::value& object, const char* key) {
@@ -43,9 +44,21 @@ json::array fresh_as_json(const std::vector<FreshColumn>& columns) {
   return listed;
 }
 
-const char* excuse_for(SqlError::Kind kind) {
-  if (kind == SqlError::Kind::kLockTimeout) return "lock";
-  return kind == SqlError::Kind::kPermissionDenied ? "privilege" : "refused";
+const char* excuse_for(const SqlError& error) {
+  if (error.state == kStateDiscarded) return "discarded";
+  if (error.kind == SqlError::Kind::kLockTimeout) return "lock";
+  return error.kind == SqlError::Kind::kPermissionDenied ? "privilege" : "refused";
+}
+
+std::vector<ChangeGap> change_gaps_of(const json::value& listed) {
+  std::vector<ChangeGap> gaps;
+  for (const json::value& entry : listed.as_array()) {
+    ChangeGap& gap = gaps.emplace_back(ChangeGap{member_text(entry, "table"), member_text(entry, "reason")});
+    const std::string cause = member_text(entry, "cause");
+    if (cause == "lock") gap.cause = ChangeGap::Cause::kLock;
+    if (cause == "limit") gap.cause = ChangeGap::Cause::kLimit;
+  }
+  return gaps;
 }
 
 Sql<json::value> answer_of_query(Connection& db, const std::string& name, const json::object& request) {
@@ -83,13 +96,23 @@ std::vector<ChangedTable> ChangeLog::tables_in(const std::string& unkept) {
   return changed_tables_of(parse_shared_json(unkept));
 }
 
-Sql<std::string> ChangeLog::open(const Step& step, const ChangeOptions& keep, bool resumes) {
+RefusedGaps ChangeLog::gaps_in(const std::string& unkept) {
+  const json::value detail = parse_shared_json(unkept);
+  if (!detail.is_object()) return {};
+  return {change_gaps_of(detail.at("gaps")), json::value_to<std::uint64_t>(detail.at("bytes"))};
+}
+
+Sql<std::string> ChangeLog::open(const Step& step, const ChangeOptions& keep, bool resumes,
+                                 const std::vector<ChangedTable>& tables) {
+  json::array relations;
+  for (const ChangedTable& table : tables) relations.emplace_back(table.oid);
   const json::object request{{"application", options_.application},
                              {"migration", step.id.value},
                              {"direction", step.direction == Direction::kUp ? "up" : "down"},
                              {"seconds", std::chrono::ceil<std::chrono::seconds>(keep.time).count()},
                              {"limit", keep.bytes_max},
-                             {"resume", resumes}};
+                             {"resume", resumes},
+                             {"relations", std::move(relations)}};
   const json::value answer = SYZYGY_TRY(answer_of_block(db_, "open change log", request));
   return member_text(answer, "log");
 }
@@ -107,7 +130,10 @@ Sql<void> ChangeLog::note_reads(const std::string& log, const std::vector<std::s
 
 Sql<void> ChangeLog::prepare(const std::string& log, const ChangedTable& table, const std::vector<FreshColumn>& fresh) {
   return queue_block(db_, "prepare trigger",
-                     json::object{{"log", log}, {"relation", table.oid}, {"fresh", fresh_as_json(fresh)}});
+                     json::object{{"log", log},
+                                  {"relation", table.oid},
+                                  {"fresh", fresh_as_json(fresh)},
+                                  {"discard", json::value_from(options_.keep.discard)}});
 }
 
 Sql<void> ChangeLog::arm(const std::string& log, const ChangedTable& table) {
@@ -117,14 +143,15 @@ Sql<void> ChangeLog::arm(const std::string& log, const ChangedTable& table) {
 Sql<void> ChangeLog::watch(ChangeWatch::Phase phase, const ChangeWatch& watched) {
   static constexpr std::array kPhaseNames{"begin", "checkpoint", "end"};
   json::object excused;
-  for (const auto& [oid, kind] : watched.excused) excused[oid] = excuse_for(kind);
-  const json::object request{{"phase", kPhaseNames.at(std::to_underlying(phase))},
-                             {"log", null_if_empty(watched.log)},
-                             {"schema", options_.schema},
-                             {"excused", std::move(excused)},
-                             {"require", watched.refuses_gaps},
-                             {"may_rerun", watched.may_rerun},
-                             {"is_batch", watched.is_batch}};
+  for (const auto& [oid, error] : watched.excused) excused[oid] = excuse_for(error);
+  json::object request{{"phase", kPhaseNames.at(std::to_underlying(phase))},
+                       {"log", null_if_empty(watched.log)},
+                       {"schema", options_.schema},
+                       {"excused", std::move(excused)},
+                       {"require", watched.refuses_gaps},
+                       {"may_rerun", watched.may_rerun},
+                       {"is_batch", watched.is_batch}};
+  if (watched.sample) request["sample"] = {{"scale", watched.sample->scale}, {"limit", watched.sample->bytes_max}};
   if (watched.log.empty()) return queue_block(db_, "watch changes", request);
   SYZYGY_TRY(set_request(db_, json::serialize(request)));
   return db_.write({"select " + std::string(kDroppedSchema) + "." + quoted_identifier(watched.log + "_watch") + "()"});
@@ -164,8 +191,7 @@ Sql<KeptChanges> ChangeLog::close(const std::string& log, bool is_finished) {
   kept.rows = json::value_to<std::uint64_t>(answer.at("rows"));
   kept.tables = json::value_to<std::vector<std::string>>(answer.at("tables"));
   kept.expires = member_text(answer, "expires_at");
-  for (const json::value& gap : answer.at("gaps").as_array())
-    kept.gaps.push_back({member_text(gap, "table"), member_text(gap, "reason")});
+  kept.gaps = change_gaps_of(answer.at("gaps"));
   return kept;
 }
 
@@ -181,6 +207,10 @@ Sql<std::vector<OpenChangeLog>> ChangeLog::open_logs() {
     log.is_in_use = listed.at("is_in_use").as_bool();
   }
   return logs;
+}
+
+Sql<void> ChangeLog::review_readers() {
+  return queue_block(db_, "review readers", json::object{{"application", options_.application}});
 }
 
 // The last value of a setting applies, so an edited backfill replaces what it was queued with.

@@ -19,6 +19,7 @@ class PostgresKeeping final : public Keeping {
   Sql<CopyPlan> plan_copies(const std::vector<Loss>& losses, bool runs_code, const std::string& unkept) override;
   Sql<std::optional<TakenCopy>> take_copy(const PlannedCopy& copy, const Step& step,
                                           const RunOptions& options) override;
+  void note_copy() override { had_copies_ = true; }
   Sql<void> remove_unused_copies() override;
   [[nodiscard]] Query are_whole(const std::vector<TakenCopy>& copies) const override;
   Sql<void> watch_losses() override;

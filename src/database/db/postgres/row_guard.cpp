@@ -18,6 +18,7 @@ namespace {
 // pg_get_expr() is given no table, because it would lock it.
 constexpr std::string_view kPoliciesQuery = R"sql(with recursive reached (name, command) as (
   select pg_catalog.unnest(array[{names}]::name[]), pg_catalog.unnest(array[{commands}]::text[])
+  union select pg_catalog.unnest({validated}::name[]), 'r'
   union select more.* from reached r cross join lateral (
     select coalesce(t.relname, p.proname), case when p.oid is null then r.command else 'x' end
     from pg_catalog.pg_class v join pg_catalog.pg_rewrite w on w.ev_class = v.oid
@@ -75,9 +76,24 @@ begin
   end if;
 end)";
 
-}  // namespace
+// Only the referring table counts: a hidden parent fails the validation, and an empty table has no orphan. A
+// partitioned table is validated by partition, under the policies of each.
+constexpr std::string_view kValidationGuardBlock = R"(declare
+  validated name[] := array(
+    select c.relname from (values {tables}) given (spelled, constraint_name)
+      cross join pg_catalog.to_regclass(spelled) root
+      join pg_catalog.pg_class c on c.oid = any (root || array(select relid from pg_catalog.pg_partition_tree(root)))
+    where c.relrowsecurity and pg_catalog.row_security_active(c.oid) and pg_catalog.pg_relation_size(c.oid) > 0
+      and not exists (select from pg_catalog.pg_constraint
+        where conrelid = root and conname = constraint_name and (contype <> 'f' or convalidated)));
+begin
+  if {has_more} or validated <> '{{}}' then
+    {guard};
+  end if;
+end)";
 
-std::string policies_query(const RowAccess& access) {
+// `validated` is an SQL array of further tables that are read.
+std::string policies_query_with(const RowAccess& access, std::string_view validated) {
   std::string names;
   std::string commands;
   const auto add = [&](const std::set<std::string>& given, std::string_view command) {
@@ -93,16 +109,30 @@ std::string policies_query(const RowAccess& access) {
   add(access.functions, "x");
   add(access.schemas, "x");
   if (access.unknown) add({""}, "?");
-  return fmt::format(kPoliciesQuery, fmt::arg("names", names), fmt::arg("commands", commands));
+  return fmt::format(kPoliciesQuery, fmt::arg("names", names), fmt::arg("commands", commands),
+                     fmt::arg("validated", validated));
 }
+
+}  // namespace
+
+std::string policies_query(const RowAccess& access) { return policies_query_with(access, "null"); }
 
 std::string row_guard_block(const RowAccess& access, SettingScope scope) {
   const bool raises = scope == SettingScope::kNone || access.catches_errors;
   const std::string_view precondition = raises ? "pg_class where relrowsecurity and pg_catalog.row_security_active(oid)"
                                                : "pg_policy where pg_catalog.row_security_active(polrelid)";
-  return fmt::format(kRowGuardBlock, fmt::arg("precondition", precondition), fmt::arg("query", policies_query(access)),
-                     fmt::arg("raises", raises), fmt::arg("name", kRowGuardName),
-                     fmt::arg("local", scope != SettingScope::kSession));
+  const std::string query = policies_query_with(access, access.validated.empty() ? "null" : "validated");
+  std::string guard = fmt::format(kRowGuardBlock, fmt::arg("precondition", precondition), fmt::arg("query", query),
+                                  fmt::arg("raises", raises), fmt::arg("name", kRowGuardName),
+                                  fmt::arg("local", scope != SettingScope::kSession));
+  if (access.validated.empty()) return guard;
+  const std::string tables = join_text(access.validated, ", ", [](const auto& key) {
+    return fmt::format("({}, {})", quoted_literal(key.first), quoted_literal(key.second));
+  });
+  const bool has_more = access.unknown || !access.read.empty() || !access.updated.empty() || !access.deleted.empty() ||
+                        !access.inserted.empty() || !access.functions.empty();
+  return fmt::format(kValidationGuardBlock, fmt::arg("tables", tables), fmt::arg("has_more", has_more),
+                     fmt::arg("guard", guard));
 }
 
 std::string row_guard_end(SettingScope scope) {

@@ -323,10 +323,11 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   if (exchange.error) return;  // the first one is the cause
   const std::string shown = withholds_messages_ ? message_without_rows(result) : server_message(result);
   exchange.error = {kind_of(state), one_line(address::without(shown, secrets_)), state, line_in(message)};
+  exchange.error->without_rows = one_line(address::without(message_without_rows(result), secrets_));
   // Its SQLSTATE is that of any missing privilege, and its message is translated.
   exchange.error->rows_filtered = field(result, PG_DIAG_SOURCE_FUNCTION) == "check_enable_rls" ||
                                   field(result, PG_DIAG_CONSTRAINT_NAME) == kRowGuardName;
-  if (state == kStateUnkept || state == ChangeLog::kUnarmed)
+  if (state == kStateUnkept || state == ChangeLog::kUnarmed || state == ChangeLog::kGapRefused)
     exchange.error->unkept = field(result, PG_DIAG_MESSAGE_DETAIL);
   exchange.replies.primary = one_line(address::without(field(result, PG_DIAG_MESSAGE_PRIMARY), secrets_));
   exchange.replies.position = std::strtoul(field(result, PG_DIAG_STATEMENT_POSITION).c_str(), nullptr, 10);

@@ -117,4 +117,13 @@ begin
   loop
     execute statement;
   end loop;
+  -- A journal has no values, and stays as long as its log, so it must not fail the dumps of that log's readers.
+  for statement in
+    select format('grant select on %s to %s', name, case grantee when 0 then 'public' else grantee::regrole::text end)
+    from rows from (jsonb_array_elements_text(request -> 'journals'), jsonb_array_elements_text(request -> 'logs')) listed (name, log)
+      join pg_class on oid = log::regclass, aclexplode(relacl)
+    where privilege_type = 'SELECT' and grantee <> relowner
+  loop
+    execute statement;
+  end loop;
 end

@@ -65,9 +65,7 @@ class ChangeKeeper:
             return
         log = ChangeLog(self._db, self._terms, migration, backward, self._fresh)
         log.read_texts = read_texts(migration, backward, state, self._connection)
-        watch = Watch(
-            self._db, log, migration, backward, forecast(migration, backward, state, self._connection), self._config.requires_changes
-        )
+        watch = Watch(self._db, log, migration, backward, forecast(migration, backward, state, self._connection))
         watch.drops_idle_triggers = self._has_idle_triggers
         try:
             yield watch
@@ -101,7 +99,9 @@ class ChangeKeeper:
             self._warn(f"could not remove the keeping triggers of an earlier run; the next migrate tries again: {words_of(error)}")
 
     def _decide(self, executor: Any) -> bool:
-        if not self._config.keeps_changes or not (executor.loader.applied_migrations or application_tables(self._connection)):
+        is_possible = self._connection.vendor == "postgresql" and self._config.seconds > 0
+        is_wanted = self._config.keeps_changes and (is_possible or config.KEEP_CHANGED in self._config.given)
+        if not is_wanted or not (executor.loader.applied_migrations or application_tables(self._connection)):
             return False
         if self._connection.vendor != "postgresql":  # as in development, so "require" only warns too
             self._warn(f"{config.KEEP_CHANGED} needs PostgreSQL, so no changed rows are kept")

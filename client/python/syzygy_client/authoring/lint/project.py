@@ -25,6 +25,7 @@ from ...applying.skipped_steps import why_never_finished
 from ...base.program import Failed, run
 from ...base.tenants_backend import for_all_schemas
 from ...database.dropped import config as copy_config
+from ...database.dropped.forecast import keeps_no_copy
 from ...judging.advice import INSTEAD, LOCK_OTHER_ROWS, LOSSES, OWN, WITH_STEPS, Rule, as_doubt, for_django, rule_of_operation, rules_of
 from ...judging.branching import Branching, shown_dependencies
 from ...judging.checks import applied_in
@@ -189,6 +190,8 @@ class Project:
                 lines.append(f"-- syzygy:stage {stages[key]}")
             if not uses_transaction(self.connection, is_written_atomic(migration)):
                 lines.append("-- syzygy:no-transaction")
+            if self.dialect == "postgresql" and keeps_no_copy(migration):
+                lines.append("-- syzygy:no-copy")
             needs = [numbers[parent] for parent in parents(self.loader, key) if parent in numbers] or ([0] if BEFORE in written else [])
             lines.append("-- syzygy:depends " + (" ".join(f"{number:05}" for number in needs) or "none"))
             operations: Dict[int, int] = {}
@@ -271,6 +274,8 @@ class Project:
             return
         flags = [
             *([] if self.staged else ["--one-phase"]),
+            f"--keep-dropped={'7d' if copies.seconds else 0}",  # only whether there are copies matters
+            f"--keep-changed={'try' if copies.keeps_changes else 'off'}",
             *(word for one in severities for word in ("--severity", one)),
             *self.options.get("flag", []),
         ]
@@ -380,7 +385,7 @@ class Project:
         It removes a CHECK after the deployment only if the final schema implies it, which the program cannot always see.
         """
         if self.inference is not None and self.inference.origin(key) is Origin.MAKEMIGRATIONS:
-            return rule == "late-check-drop"
+            return rule in ("late-check-drop", "drop-checked-column")
         if self.inference is None or self.inference.origin(key) is not Origin.AUTHOR:
             return False
         operations = self.loader.graph.nodes[key].operations

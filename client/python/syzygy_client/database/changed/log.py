@@ -18,12 +18,10 @@ from ..dropped.config import Config
 from ..fence import words_of
 from ..lock_wait import LockNotGranted
 from ..shared_statements import block, literal, query, statement
-from .gaps import Gap, gaps_in
-from .triggers import Deadline, Table, Triggers, in_use_key, keeping_triggers, patience_within
+from .gaps import DISCARDED, LOCK, Gap, gaps_in
+from .triggers import Deadline, Table, Triggers, in_use_key, keeping_triggers
 
-TRY_PATIENCE_SECONDS = 30.0  # for all tables, unless the copy is required; the migration itself may need none of these locks
-
-_NO_PRIVILEGE = "42501"
+_EXCUSES = {"42501": "privilege", "SY006": DISCARDED}  # by SQLSTATE
 _BLOCKS_WRITERS = {"ShareLock", "ShareRowExclusiveLock", "ExclusiveLock", "AccessExclusiveLock"}
 _OWN_LOCKS = """
 select {counted}::text, mode, c.oid::pg_catalog.regclass::text from pg_catalog.pg_lock_status() join pg_catalog.pg_class c on c.oid = relation
@@ -61,7 +59,8 @@ class ChangeLog:
         self._second: Optional[Postgres] = None
         self._opened: List[str] = []  # more than one if another process has purged or closed it
         self._locking_session: object = None  # the driver's connection that has in_use_key()
-        self._patience_left = patience_within(TRY_PATIENCE_SECONDS, terms.lock_patience)
+        self._patience_left = terms.lock_patience  # for all tables
+        self.config = terms.config
         self.name: Optional[str] = None
         self.read_texts: Optional[List[str]] = None  # for "note reads"
         self.failure = ""  # why it could not be opened, as the reason of a gap
@@ -83,18 +82,18 @@ class ChangeLog:
         locks = self._db.raw(_OWN_LOCKS, fetch=True) if is_in_transaction else []
         deadline = Deadline(self._patience_left)
         for table in tables:
-            patience = self._terms.lock_patience if self._terms.config.requires_changes else deadline.share()
+            patience = deadline.share() if self._terms.lock_patience else 0
             modes = {mode for relation, mode, _ in locks if relation == str(table["relation"])}
             try:
                 if modes & _BLOCKS_WRITERS:
                     self._arm_locked(table)
-                elif modes <= {"RowShareLock"} and not (locks and may_rerun) and self._open():
+                elif modes <= {"RowShareLock"} and not (locks and may_rerun) and self._open(table):
                     self._arm_apart(table, patience, is_patient=not locks)
             except (DatabaseError, InterfaceError) as error:
                 if self._db.is_closed():
                     raise
                 is_busy = isinstance(error, LockNotGranted) or is_lock_timeout(error)
-                self.excused[str(table["relation"])] = "lock" if is_busy else "privilege" if state_of(error) == _NO_PRIVILEGE else "refused"
+                self.excused[str(table["relation"])] = LOCK if is_busy else _EXCUSES.get(state_of(error), "refused")
         self._patience_left = deadline.left()
         if self._db.transaction_state() == OPEN:
             self._db.raw(REFRESH_CACHES)
@@ -110,7 +109,8 @@ class ChangeLog:
         for table in tables:
             excuse = self.excused.get(str(table["relation"]))
             if reason := self.failure or (excuse and self._db.value(_UNARMED_REASON.format(literal(excuse)))):
-                found.append(Gap(reason, f"{table['schema']}.{table['name']}" if table["schema"] != "public" else table["name"]))
+                name = f"{table['schema']}.{table['name']}" if table["schema"] != "public" else table["name"]
+                found.append(Gap(reason, name, excuse if excuse in (LOCK, DISCARDED) else ""))
         return found
 
     def include_added_columns(self) -> bool:
@@ -166,7 +166,8 @@ class ChangeLog:
             if self._locking_session is self._db.connection.connection and not self._db.is_closed():
                 self._db.raw(f"select pg_catalog.pg_advisory_unlock_shared({in_use_key(self._db.application)})")
 
-    def _open(self) -> bool:
+    def _open(self, table: Optional[Table] = None) -> bool:
+        """`table` is the first to be armed. A lock that is not granted is raised, so that it counts as that table's."""
         if self.name is None and not self.failure:
             config = self._terms.config
             request = {
@@ -176,6 +177,7 @@ class ChangeLog:
                 "seconds": math.ceil(config.seconds),
                 "limit": config.limit,
                 "resume": bool(getattr(self._migration, "resumable", False)),
+                "relations": [table["relation"]] if table else [],
             }
             try:
                 self._mark_in_use(self._apart().db)
@@ -185,7 +187,7 @@ class ChangeLog:
                     with suppress(DatabaseError):  # a restore then judges by the values alone
                         self._apart().run("note reads", {"log": self.name, "statements": self.read_texts})
             except (DatabaseError, InterfaceError) as error:
-                if self._db.is_closed():
+                if self._db.is_closed() or is_lock_timeout(error):
                     raise
                 self._warn(f"could not create the copy in the schema syzygy_dropped: {words_of(error)}")
                 self.failure = "the copy could not be created"
@@ -200,12 +202,13 @@ class ChangeLog:
     def _arm_apart(self, table: Table, patience: float, is_patient: bool) -> None:
         if not is_patient:
             return self._apart().run("arm table", self._arming(table), patience)
-        self._apart().run_when_free("arm table", self._arming(table), table, SHARE_ROW_EXCLUSIVE, patience)
+        self._apart().run("prepare trigger", self._arming(table))  # a table that is discarded, or not owned, is not waited for
+        self._apart().run_when_free("add trigger", self._arming(table), table, SHARE_ROW_EXCLUSIVE, patience)
 
     def _arm_locked(self, table: Table) -> None:
         """The second connection still sees the table as it was before the migration, if it existed."""
         columns_before = self._apart().db.value(_COLUMN_COUNT.format(int(table["relation"])))
-        if columns_before is None or not self._open():
+        if columns_before is None or not self._open(table):
             return
         self._db.raw(REFRESH_CACHES)
         added = self._db.value(_LATER_COLUMNS.format(int(table["relation"]), columns_before))
@@ -216,7 +219,7 @@ class ChangeLog:
                 self._db.raw("rollback to syzygy_arm; release syzygy_arm")
 
     def _arming(self, table: Table) -> Dict[str, Any]:
-        return {"log": self.name, "relation": table["relation"], "fresh": self._fresh}
+        return {"log": self.name, "relation": table["relation"], "fresh": self._fresh, "discard": self.config.discard}
 
     def _record(self, gaps: Sequence[Gap]) -> None:
         self._apart().run("record gaps", {"log": self.name, "gaps": [gap.to_json() for gap in gaps]})

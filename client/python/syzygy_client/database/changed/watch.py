@@ -29,7 +29,7 @@ from .triggers import Table, in_use_key
 RERUNS_MAX = 5  # of one migration or of all its batches; then a missed table is a gap
 INTENTS_MAX = 1000  # that are remembered; then they are forgotten, and forecast again
 
-_MISSED = "SY004"
+_MISSED, _REFUSED = "SY004", "SY005"
 _TRANSACTION = "pg_catalog.date_part('epoch', pg_catalog.now())"  # its start identifies it
 _START = """
 select pg_catalog.pg_advisory_xact_lock_shared({of_application}), pg_catalog.pg_advisory_xact_lock_shared({of_log}); {refresh};
@@ -45,10 +45,10 @@ T = TypeVar("T")
 
 
 class Watch:
-    """With `is_required`, a gap raises :class:`~syzygy_client.database.dropped.problems.NotKept` before its transaction commits."""
+    """A gap that stops the migration raises :class:`~syzygy_client.database.dropped.problems.NotKept` before its transaction commits."""
 
-    def __init__(self, db: Postgres, log: ChangeLog, migration: Any, backward: bool, forecast: Forecast, is_required: bool) -> None:
-        self._db, self._log, self._migration, self._forecast, self._is_required = db, log, migration, forecast, is_required
+    def __init__(self, db: Postgres, log: ChangeLog, migration: Any, backward: bool, forecast: Forecast) -> None:
+        self._db, self._log, self._migration, self._forecast = db, log, migration, forecast
         self._method = "unapply" if backward else "apply"
         self._is_atomic = uses_transaction(db.connection, migration.atomic)
         self._is_resumable = bool(getattr(migration, "resumable", False))
@@ -84,12 +84,11 @@ class Watch:
         elif not self._is_resumable:  # otherwise all processes share one log, which only the holder of the fence may open
             if not self._is_atomic:
                 self._expect_gap(gaps.OUTSIDE_TRANSACTION, self._forecast.has_loose_code)
-            if self._is_required:
+            if self._log.config.requires_changes:
                 self._refuse_gaps_after_commits()
             tables = self._arm_forecast()
-            if self._is_required and not self._is_atomic and len(self._migration.operations) > 1:
-                if found := self._log.gaps_of_unarmed(tables):
-                    self.admit(found)
+            if not self._is_atomic and len(self._migration.operations) > 1:  # a later stop would leave it half done
+                self._refuse_any(self._log.gaps_of_unarmed(tables))
 
     @contextmanager
     def attempt(self) -> Iterator[None]:
@@ -278,14 +277,17 @@ class Watch:
         try:
             result = self._db.value(f"set constraints all immediate; {self._watching('end')}; {RESULT}")
         except DatabaseError as error:
+            cause: Any = error.__cause__
+            if state_of(error) == _REFUSED:
+                self._refuse_any(gaps.gaps_in(json.loads(cause.diag.message_detail)["gaps"]))
             if state_of(error) != _MISSED:
                 raise
-            cause: Any = error.__cause__
             self._missed, self._reruns = json.loads(cause.diag.message_detail), self._reruns + 1
             raise TablesMissed from None
         found = [gap._replace(reason=self._log.failure or gap.reason) for gap in gaps.gaps_in(json.loads(result)["gaps"])]
-        if found and (self._is_required or self._visible_log is None):
-            self.admit(found)
+        self._refuse_any(found)
+        if found and self._visible_log is None:
+            self._log.record(found)
         self._uncommitted += found
 
     def _commit(self, original: Callable[[], None]) -> None:
@@ -348,11 +350,14 @@ class Watch:
             self.admit([gaps.OUTSIDE_TRANSACTION])
 
     def admit(self, found: Sequence[Gap]) -> None:
-        if self._is_required:
-            is_halfway = self._is_running and not (self._is_atomic or self._is_resumable)
-            self._refusal = gaps.refusal(str(self._migration), found, is_halfway)
-            raise self._refusal
+        self._refuse_any(found)
         self._log.record(found)
+
+    def _refuse_any(self, found: Sequence[Gap]) -> None:
+        if stopping := [gap for gap in found if gap.stops(self._log.config)]:
+            is_halfway = self._is_running and not (self._is_atomic or self._is_resumable)
+            self._refusal = gaps.refusal(str(self._migration), stopping, self._log.config, is_halfway)
+            raise self._refusal from None
 
 
 def _opens_cursor(sql: str, context: Dict[str, Any]) -> bool:

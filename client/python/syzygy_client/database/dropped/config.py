@@ -14,6 +14,7 @@ LIMIT = "SYZYGY_KEEP_DROPPED_LIMIT"
 KEEP_CHANGED = "SYZYGY_KEEP_CHANGED"
 DISCARD = "SYZYGY_DISCARD_DROPPED"
 
+SECONDS_DEFAULT = 7 * 86400.0
 SECONDS_MAX = 30 * 86400.0
 UNITS = {"bytes": 1, "kB": 2**10, "MB": 2**20, "GB": 2**30, "TB": 2**40}
 
@@ -23,7 +24,8 @@ class Config(NamedTuple):
     limit: int  # the bytes of one copy
     discard: Tuple[str, ...]
     keeps_changes: bool  # also what UPDATE and DELETE destroy
-    requires_changes: bool  # a gap in that stops the migration
+    requires_changes: bool  # any gap in that stops the migration
+    given: Tuple[str, ...]  # KEEP and KEEP_CHANGED, if the project sets them; a default that cannot apply is worth no warning
 
 
 def load(options: Mapping[str, Any]) -> Config:
@@ -33,15 +35,16 @@ def load(options: Mapping[str, Any]) -> Config:
     lists = [discard] if isinstance(discard, str) else discard
     if not isinstance(lists, (list, tuple, set)) or not all(isinstance(one, str) for one in lists):
         raise ConfigurationError(f'{DISCARD} must be a list of tables and columns, such as ["shop_order.note"], not {discard!r}')
-    changed = _given(KEEP_CHANGED, "off")
+    changed = _given(KEEP_CHANGED, "try")
     if changed not in ("try", "require", "off"):
         raise ConfigurationError(f'{KEEP_CHANGED} must be "try", "require" or "off", not {changed!r}')
     return Config(
-        seconds=duration_of(KEEP, _given(KEEP, 0), SECONDS_MAX),
+        seconds=duration_of(KEEP, _given(KEEP, SECONDS_DEFAULT), SECONDS_MAX),
         limit=_bytes_of(LIMIT, _given(LIMIT, "1GB")) if flag is None else _bytes_of("--keep-dropped-limit", flag),
         discard=names_in(lists) + names_in(options.get("discard_dropped") or ()),
         keeps_changes=changed != "off",
         requires_changes=changed == "require",
+        given=tuple(name for name in (KEEP, KEEP_CHANGED) if _given(name, None) is not None),
     )
 
 

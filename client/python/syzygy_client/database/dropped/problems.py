@@ -95,11 +95,11 @@ def _obstacle(copy: Copy) -> Optional[Problem]:
 
 def _too_large(copy: Copy, limit: int) -> Problem:
     estimate = f" (about {_size(copy['bytes'])})" if copy["bytes"] > limit else ""
-    enough = 2 * max(copy["bytes"], limit) // UNITS["GB"] + 1
-    return Problem(
-        f"the copy{estimate} would exceed the limit of {_size(limit)}",
-        f"If the server has room for it, raise {LIMIT}, or pass --keep-dropped-limit {enough}GB.",
-    )
+    return Problem(f"the copy{estimate} would exceed the limit of {_size(limit)}", advice_to_raise_limit(max(copy["bytes"], limit)))
+
+
+def advice_to_raise_limit(needed: int) -> str:
+    return f"If the server has room for it, raise {LIMIT}, or pass --keep-dropped-limit {2 * needed // UNITS['GB'] + 1}GB."
 
 
 def _size(count: int) -> str:

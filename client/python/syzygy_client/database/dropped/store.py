@@ -146,6 +146,10 @@ class Store:
         body = _NOTE_TAKE_BACK.format(copies=statement("copies"))
         self.db.raw(f"{requesting({'copy': copy, 'migration': migration})}; {do(body)}")
 
+    def review_readers(self) -> None:
+        """Revokes the copies from the roles that can no longer read their sources."""
+        self.db.raw(block("review readers", self._own))
+
     def has_expired(self) -> bool:
         self.db.raw(requesting(self._own))
         return bool(self.db.value(f"select exists {statement('expired copies')}"))
@@ -197,7 +201,7 @@ class Store:
 
 
 def _restorable_from(oid: int, description: Dict[str, Any]) -> Iterator[Restorable]:
-    if description["loss"] == "change" or description.get("moves") or description.get("restored"):
+    if description["loss"] in ("change", "overwrite") or description.get("moves") or description.get("restored"):
         return
     schema, table, awaited = description["schema"], description["table"], description.get("awaited", {})
     for column in [column["name"] for column in description["columns"] if column["is_lost"]] or [""]:
