@@ -96,9 +96,9 @@ class PrivilegesDuringRename(StepsTest):
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
         return project
 
-    def finish_as_advised(self, project):
-        refused = self.ends(80, project.run(*LOCAL, "--post-deploy"), "privileges that were granted or revoked")
-        project.sql(re.search(r"to keep them, run: (.*;)", refused.err)[1])
+    def finish_as_advised(self, project, stand_in):
+        refused = self.ends(80, project.run(*LOCAL, "--post-deploy"), "privileges were granted or revoked")
+        project.sql(re.search(rf"to keep those of {stand_in}, run: ((?:(?:GRANT|REVOKE) [^;]+; ?)+)", refused.err)[1])
         self.ends(0, project.run(*LOCAL, "--post-deploy"))
 
     def readers(self, project, table, column):
@@ -108,7 +108,7 @@ class PrivilegesDuringRename(StepsTest):
     def test_changes_under_the_new_name_of_a_column_are_kept(self):
         project = self.during_rollout("SELECT (name) ON users", RENAME)
         project.sql("GRANT SELECT (full_name) ON users TO {new}; REVOKE SELECT (full_name) ON users FROM {old}".format(**self.roles))
-        self.finish_as_advised(project)
+        self.finish_as_advised(project, "column full_name")
         self.assertEqual(self.readers(project, "users", "full_name"), ["new"])
 
     def test_changes_under_the_old_name_of_a_column_need_nothing(self):
@@ -123,7 +123,7 @@ class PrivilegesDuringRename(StepsTest):
                 rename = "ALTER TABLE users RENAME TO people;\n"
                 project = self.during_rollout("SELECT ON users", rename, "--bridge-renames", "--stage", stage)
                 project.sql("REVOKE SELECT ON {0} FROM {old}; GRANT SELECT (name) ON {0} TO {new}".format(view, **self.roles))
-                self.finish_as_advised(project)
+                self.finish_as_advised(project, f"view {view}")
                 self.assertEqual((self.readers(project, "people", "name"), self.readers(project, "people", "id")), (["new"], []))
 
 

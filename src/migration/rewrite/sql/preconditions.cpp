@@ -417,11 +417,17 @@ PrivilegeWatch PrivilegeWatch::of_column(const std::string& table, const std::st
   PrivilegeWatch watch;
   watch.commented_ = "FUNCTION " + function + "()";
   watch.address_ = "classoid = 'pg_proc'::regclass AND objoid = " + as_sql_text(function + "()") + "::regprocedure";
-  watch.held_ = privileges_in(fmt::format(R"(SELECT attname = {0}, {1}::text, attacl FROM pg_attribute
+  watch.original_ = {"column " + sql_name(original), "(" + sql_name(original) + ") ON " + table};
+  watch.stand_in_ = {"column " + sql_name(copy), "(" + sql_name(copy) + ") ON " + table};
+  // One transaction has added the column and the function.
+  watch.is_edited_ = fmt::format(R"((SELECT xmin FROM pg_attribute WHERE attrelid = {}::regclass AND attname = {})
+            <> (SELECT xmin FROM pg_proc WHERE oid = {}::regprocedure))",
+                                 as_sql_text(table), as_sql_text(copy), as_sql_text(function + "()"));
+  watch.held_ = privileges_in(
+      fmt::format(R"(SELECT attname = {0}, {1}::text, attacl FROM pg_attribute
           WHERE attrelid = {2}::regclass AND attname IN ({0}, {3}))",
-                                          as_sql_text(copy), as_sql_text("(" + sql_name(original) + ") ON " + table),
-                                          as_sql_text(table), as_sql_text(original)),
-                              table);
+                  as_sql_text(copy), as_sql_text(watch.original_.object), as_sql_text(table), as_sql_text(original)),
+      table);
   return watch;
 }
 
@@ -429,12 +435,20 @@ PrivilegeWatch PrivilegeWatch::of_view(const std::string& table, const std::stri
   PrivilegeWatch watch;
   watch.commented_ = "VIEW " + view;
   watch.address_ = "classoid = 'pg_class'::regclass AND objsubid = 0 AND objoid = " + as_sql_text(view) + "::regclass";
+  watch.original_ = {"table " + table, "ON " + table};
+  watch.stand_in_ = {"view " + view, "ON " + view};
+  // The view's rule is as old as the view. A column that the table has gained since then is not in the view.
+  watch.is_edited_ = fmt::format(
+      R"(EXISTS (SELECT FROM pg_rewrite AS rule JOIN pg_class AS view ON view.oid = ev_class JOIN pg_attribute AS col ON attrelid = ev_class
+              WHERE ev_class = {0}::regclass AND rulename = '_RETURN' AND (view.xmin <> rule.xmin OR col.xmin <> rule.xmin))
+            AND target IN (SELECT {1} UNION SELECT format('(%I) %s', attname, {1}) FROM pg_attribute WHERE attrelid = {0}::regclass))",
+      as_sql_text(view), as_sql_text(watch.original_.object));
   watch.held_ = privileges_in(
       fmt::format(
           R"(SELECT oid = {0}::regclass, {1}::text, relacl FROM pg_class WHERE oid IN ({0}::regclass, {2}::regclass)
           UNION ALL SELECT attrelid = {0}::regclass, format('(%I) %s', attname, {1}), attacl FROM pg_attribute
             WHERE attrelid IN ({0}::regclass, {2}::regclass) AND attnum > 0 AND NOT attisdropped)",
-          as_sql_text(view), as_sql_text("ON " + table), as_sql_text(table)),
+          as_sql_text(view), as_sql_text(watch.original_.object), as_sql_text(table)),
       table);
   return watch;
 }
@@ -451,18 +465,27 @@ std::string PrivilegeWatch::record() const {
                      record_prefix(), held_);
 }
 
+// Each remedy changes one side to match the other. One that only revokes comes first, because it exposes nothing.
 std::string PrivilegeWatch::lost_changes() const {
   return fmt::format(
-      R"(SELECT 'privileges that were granted or revoked on it would be lost; to keep them, run: ' || string_agg(CASE
-        WHEN is_held THEN 'GRANT ' || privilege || ' TO ' || who || CASE WHEN is_option THEN ' WITH GRANT OPTION;' ELSE ';' END
-        ELSE 'REVOKE ' || CASE WHEN is_option THEN 'GRANT OPTION FOR ' ELSE '' END || privilege || ' FROM ' || who || ';' END, ' ' ORDER BY is_held, who, privilege, is_option)
-      FROM (SELECT privilege, who, is_option, bool_or(is_stand_in) AS is_held
-        FROM {}
-        GROUP BY privilege, who, is_option HAVING count(DISTINCT is_stand_in) = 1) AS differences
-      WHERE is_held <> EXISTS (SELECT FROM pg_description WHERE {}
-        AND strpos(description, ROW(privilege, who, is_option)::text) > 0)
+      R"(SELECT 'privileges were granted or revoked under only one name; ' || string_agg(remedy, ' or ' ORDER BY grants, remedy)
+      FROM (SELECT bool_or(is_held = keeps_stand_in), 'to keep those of ' || kept || ', run: ' || string_agg(CASE
+          WHEN is_held = keeps_stand_in THEN 'GRANT ' || changed || ' TO ' || who || CASE WHEN is_option THEN ' WITH GRANT OPTION;' ELSE ';' END
+          ELSE 'REVOKE ' || CASE WHEN is_option THEN 'GRANT OPTION FOR ' ELSE '' END || changed || ' FROM ' || who || ';' END,
+          ' ' ORDER BY is_held = keeps_stand_in, who, privilege, is_option)
+        FROM (SELECT privilege, target, who, is_option, bool_or(is_stand_in) AS is_held
+          FROM {held}
+          GROUP BY privilege, target, who, is_option HAVING count(DISTINCT is_stand_in) = 1) AS differences,
+          LATERAL (VALUES (true, {stand_in}, privilege),
+            (false, {original}, left(privilege, -length({on_original})) || {on_stand_in})) AS sides (keeps_stand_in, kept, changed)
+        WHERE is_held <> EXISTS (SELECT FROM pg_description WHERE {address}
+            AND strpos(description, ROW(privilege, who, is_option)::text) > 0)
+          OR {is_edited}
+        GROUP BY kept) AS remedies (grants, remedy)
       HAVING count(*) > 0)",
-      held_, address_);
+      fmt::arg("held", held_), fmt::arg("address", address_), fmt::arg("is_edited", is_edited_),
+      fmt::arg("stand_in", as_sql_text(stand_in_.name)), fmt::arg("original", as_sql_text(original_.name)),
+      fmt::arg("on_stand_in", as_sql_text(stand_in_.object)), fmt::arg("on_original", as_sql_text(original_.object)));
 }
 
 }  // namespace syzygy::migration

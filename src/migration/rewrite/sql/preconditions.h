@@ -76,8 +76,11 @@ std::string drop_guard_sql(const Preconditions& preconditions, const std::string
                            const std::string& constraint, const std::string& further = {});
 
 // Watches the privileges of a stand-in: the column or view that a rename adds for one release, and then drops. A GRANT
-// or REVOKE on it would be lost. A comment records its first privileges, so that the guard can tell such a change from
-// one to the original, which stays.
+// or REVOKE on it would be lost, so once it has had one, its privileges must equal the original's. Until then, a change
+// to the original alone needs nothing, because that object stays.
+//
+// A GRANT and its REVOKE leave the same privileges, but a new version of the stand-in's catalog row. A restored dump
+// can hide that, so a comment also records its first privileges.
 class PrivilegeWatch {
  public:
   // The comment goes on `function`, the bridge's trigger function. That and the tables are as SQL spells them.
@@ -89,14 +92,22 @@ class PrivilegeWatch {
   [[nodiscard]] std::string record() const;
   // How record() begins, whichever privileges it covers.
   [[nodiscard]] std::string record_prefix() const;
-  // Selects a description of the changes that would be lost, with the statements that keep them; no row if there is
-  // none.
+  // Selects a description of the changes that would be lost, with the statements that make either object's privileges
+  // those of both; no row if there is none.
   [[nodiscard]] std::string lost_changes() const;
 
  private:
+  struct Side {
+    std::string name;    // "view users"
+    std::string object;  // how GRANT names it, as in "ON users" or "(name) ON users"
+  };
+
   std::string commented_;  // what follows COMMENT ON
   std::string address_;    // the same, as a condition on pg_description
   std::string held_;       // a FROM clause with a row for each privilege of either object
+  std::string is_edited_;  // a condition on a row of held_: the stand-in has had a GRANT or REVOKE, and has that column
+  Side original_;
+  Side stand_in_;
 };
 
 // A WITH clause that defines part (id), the table and its partitions, and col, their pg_attribute rows for `column`.
