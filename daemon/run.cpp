@@ -17,6 +17,7 @@
 #include <string_view>
 #include <system_error>
 #include <thread>
+#include <utility>
 
 #include "address/address.h"
 #include "api/service.h"
@@ -191,8 +192,9 @@ class Daemon {
     return {};
   }
 
-  // Called about once a second to log changes in the engine's health.
+  // Called about once a second to tell watchers of the engine's health, and to log its changes.
   void check_health() {
+    service_->send_heartbeats();
     const engine::Health health = engine_->health();
     if (health.ready != ready_ || health.frozen_targets != frozen_) {
       if (health.ready) {
@@ -211,6 +213,13 @@ class Daemon {
                     {"hint",
                      "after a downgrade, run the newer syzygyd again; otherwise report this as a bug, with this log "
                      "and any replay file in look_in"}});
+      }
+    }
+    if (std::exchange(store_warning_, health.store_warning) != health.store_warning) {
+      if (store_warning_.empty()) {
+        log::info("the store's settings are safe again", {{"part", "store"}});
+      } else {
+        log::warning(store_warning_, {{"part", "store"}});
       }
     }
     ready_ = health.ready;
@@ -362,6 +371,7 @@ class Daemon {
   std::unique_ptr<http::Server> http_;
   bool wrote_port_file_ = false;
   bool ready_ = true;
+  std::string store_warning_;
   int checks_ = 0;
   std::atomic<std::int64_t> certificate_ends_at_ = 0;
   std::int64_t certificate_warned_at_ = 0;

@@ -70,9 +70,10 @@ paths:
         - $ref: "#/components/parameters/epoch"
         - $ref: "#/components/parameters/revision"
         - $ref: "#/components/parameters/lastEventId"
+        - $ref: "#/components/parameters/heartbeats"
       responses:
         "200":
-          description: Server-sent events. The id of each is EPOCH-REVISION, its data a WatchTargetResponse.
+          description: Server-sent events. Their data is a WatchTargetResponse, and their id EPOCH-REVISION; a heartbeat has no id.
           content:
             text/event-stream:
               schema:
@@ -86,6 +87,7 @@ paths:
       description: "Streams a summary of every target that changes. To miss nothing, open the stream before listing the targets."
       parameters:
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/heartbeats"
       responses:
         "200":
           description: Server-sent events, whose data is a WatchTargetsResponse.
@@ -707,6 +709,12 @@ components:
       description: "Only names that begin with this."
       schema:
         type: string
+    heartbeats:
+      in: query
+      name: heartbeats
+      description: "Also send a Heartbeat at once, and then every second."
+      schema:
+        type: boolean
     onlyTarget:
       in: query
       name: target
@@ -1787,7 +1795,7 @@ components:
             - $ref: "#/components/schemas/ReleaseStatus"
         excuseWarning:
           type: string
-          description: "what continuing without any party can break, for people; empty: nothing is known. Region has a more exact one"
+          description: "what continuing without any party can break, for people. Region has a more exact one"
     OpaqueApplied:
       type: object
       description: "The last opaque plan that succeeded in a stage."
@@ -2658,6 +2666,15 @@ components:
             - $ref: "#/components/schemas/Cause"
         archived:
           type: boolean
+        paused:
+          type: boolean
+          description: "post-deploy migrations are paused, whether or not one is pending"
+        storeLost:
+          type: boolean
+          description: "the store was recently lost or restored, so a pause and other settings may be gone"
+        gone:
+          type: boolean
+          description: "only in a watch: the store no longer has this target. Only `name` and `text` are set"
     ListTargetsResponse:
       type: object
       properties:
@@ -2686,6 +2703,36 @@ components:
           type: integer
           minimum: 0
           description: "targets that this daemon cannot read or change, whether or not they are listed"
+        storeWarning:
+          type: string
+          description: "as in Heartbeat"
+    Heartbeat:
+      type: object
+      description: "Shows that a silent watch is still current. Each follows the changes that precede it."
+      properties:
+        reload:
+          type: boolean
+          description: "Changes may have been missed, so read the state again. Set in the first heartbeat, and after the store was unavailable, reset or replaced."
+        notReady:
+          type: string
+          description: "why the daemon is not ready, so that the state may be outdated; empty: it is ready"
+        store:
+          type: string
+          description: "its address, without secrets"
+        storeEpoch:
+          type: string
+          description: "changes when the store is emptied"
+        storeWarning:
+          type: string
+          description: "a setting of the store has become unsafe, e.g. its eviction policy; empty: none has"
+        frozenTargets:
+          type: integer
+          minimum: 0
+          description: "as in ListTargetsResponse"
+        resynchronisingTargets:
+          type: integer
+          minimum: 0
+          description: "among those in this daemon's memory"
     WatchTargetResponse:
       type: object
       properties:
@@ -2701,11 +2748,19 @@ components:
         gap:
           type: boolean
           description: "some events are missing; the state is complete"
+        heartbeat:
+          description: "if present, no other field is"
+          allOf:
+            - $ref: "#/components/schemas/Heartbeat"
     WatchTargetsResponse:
       type: object
       properties:
         target:
           $ref: "#/components/schemas/TargetSummary"
+        heartbeat:
+          description: "if present, `target` is not"
+          allOf:
+            - $ref: "#/components/schemas/Heartbeat"
     ListEventsResponse:
       type: object
       properties:

@@ -32,7 +32,7 @@ syzygy_library(syzygy_cli
   commands/migrate.cpp commands/operator.cpp commands/presence.cpp commands/redo.cpp commands/run.cpp commands/schema.cpp
   commands/sidecar.cpp commands/status.cpp commands/target_command.cpp commands/verify.cpp commands/vote.cpp commands/wait.cpp
   commands/dropped.cpp commands/workload.cpp
-  output/activity_report.cpp output/drift_report.cpp output/gate_report.cpp output/json.cpp output/run_result.cpp output/target_report.cpp
+  output/activity_report.cpp output/drift_report.cpp output/freshness.cpp output/gate_report.cpp output/json.cpp output/run_result.cpp output/target_report.cpp
   run/instance_reporter.cpp run/job_control.cpp run/sidecar_machine.cpp run/supervisor.cpp
   output/steps_json.cpp
   output/rehearsal_report.cpp

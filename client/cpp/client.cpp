@@ -19,6 +19,8 @@ namespace {
 
 // Each unanswered attempt gets a longer timeout, so that a slow daemon can eventually answer.
 constexpr int kTimeoutFactorMax = 6;
+// A daemon that has sent a heartbeat sends one every second.
+constexpr Duration kHeartbeatSilenceMax{5'000};
 
 int stop_fd(const Bound& bound) { return bound.stop != nullptr ? bound.stop->fd() : -1; }
 bool wants_stop(const Bound& bound) { return bound.stop != nullptr && bound.stop->signal() != 0; }
@@ -191,9 +193,11 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
   bool open = false;    // the daemon has accepted the stream, which may stay silent for hours
   bool enough = false;  // the caller has ended it
   bool late = false;    // timed out, or stopped
+  bool has_heartbeats = false;
+  BootTime next_by = BootTime::max();  // with heartbeats, the deadline for the next message
   for (Signal* pending = &started; true;) {
     if (!pending->done()) {
-      const BootTime until = first && !open ? std::min(first_by, bound.until) : bound.until;
+      const BootTime until = std::min(first && !open ? first_by : next_by, bound.until);
       if (enough || late) {
         waker->wait(BootTime::max());
       } else if (wants_stop(bound) || BootClock::now() >= until) {
@@ -225,6 +229,8 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
         enough = true;
         context.TryCancel();
       }
+      has_heartbeats = has_heartbeats || message.has_heartbeat();
+      if (has_heartbeats) next_by = plus(BootClock::now(), kHeartbeatSilenceMax);
     }
     read.reset();
     link.queue();  // reader knows it already: this is the hand-over
@@ -236,7 +242,7 @@ std::expected<void, Failed> Client::Impl::stream(Start start, const OnResponse<R
   while (!finished.done()) waker->wait(BootTime::max());
   if (enough) return {};
 
-  if (late && first) status = grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "");
+  if (late && (first || has_heartbeats)) status = grpc::Status(grpc::StatusCode::DEADLINE_EXCEEDED, "");
   if (status.ok()) status = grpc::Status(grpc::StatusCode::UNAVAILABLE, "the daemon ended the stream");
   return std::unexpected(record_stream_failure(link, *line, status, bound, began, first));
 }
@@ -277,7 +283,7 @@ Result<void> Client::Impl::watch(Start start, const OnResponse<Response>& on_res
       continue;
     if (!why.passing) return std::unexpected(std::move(why.error));
     // A single lost stream is not reported if the next delivers at once, as after a restart or failover.
-    if (++failures > 1 || !in_contact) {
+    if (++failures > 1 || !in_contact || why.error.reason == reasons::kNoAnswer) {
       in_contact = false;
       if (!std::exchange(told_lost, true) && on_contact) on_contact(&why.error);
     }
@@ -396,6 +402,7 @@ Result<void> Client::watch_target(v1::WatchTargetRequest from,
                                   const Bound& bound, const OnContact& on_contact) {
   bool delivered = from.revision() != 0;
   const auto on_response = [&](const v1::WatchTargetResponse& response) {
+    if (response.has_heartbeat()) return on_change(response);
     const v1::Target& target = response.target();
     const bool same_epoch = delivered && target.epoch() == from.epoch();
     if (same_epoch && target.revision() <= from.revision() && !response.gap()) return true;  // already delivered

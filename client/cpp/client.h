@@ -100,6 +100,7 @@ class Client {
   // Streams. The callbacks run on the calling thread, one at a time. After a lost connection the watch resumes from the
   // last delivered (epoch, revision) and drops duplicates. `on_change` returns false to end the watch successfully.
   // `on_contact`, if set, receives nullptr when contact is established or regained, and the error when it is lost.
+  // If the request asks for heartbeats, `on_change` also gets those, and 5 s of silence count as a lost connection.
   // Errors: a permanent one from the daemon, kDeadlineExceeded WATCH_OVER, or STOPPED.
   using OnContact = std::function<void(const Error*)>;
   Result<void> watch_target(v1::WatchTargetRequest from,

@@ -301,16 +301,116 @@ TEST(Cause, ARegionWhoseLeaseHasEndedMayBeDown) {
   EXPECT_THAT(offered_excuses(p.cause()), ElementsAre("ap-south", "eu-west"));
 }
 
-TEST(Cause, AnOfferToSkipARegionWarnsUnlessNothingIsPostDeploy) {
-  const std::string warning = "Migration 0042 can break old code in a region that is skipped.";
+std::vector<std::string> pending_ids(const round::Record& record) {
+  std::vector<std::string> ids;
+  for (const PendingMigration& one : release_status(record).pending) ids.push_back(one.step.id.value);
+  return ids;
+}
+
+Played after_a_failure() {
+  Played p;
+  p.release("0041").later(24h).join("eu-west").join("us-east").join("ap-south");
+  return p.applied(round::RunResult::kFailed, "syntax error").later(1min);
+}
+
+TEST(Cause, AfterACorrectionItSaysWhoWaitsForWhom) {
+  Played p = after_a_failure();
+  EXPECT_THAT(pending_ids(p.record), ElementsAre("0042"));
+  const Cause waits = p.join("eu-west", Played::plan("0042", "corrected")).cause();
+  EXPECT_EQ(waits.attention, Attention::kWaits);
+  EXPECT_EQ(waits.state, round::State::kGathering);
+  EXPECT_THAT(waits.sentences,
+              ElementsAre("Waiting for ap-south, us-east.", "eu-west is ready to apply a corrected 0042.",
+                          "The previous attempt failed in ap-south (host host-ap-south) at step 0042: syntax error.",
+                          "Run the pipelines of ap-south, us-east again."));
+  EXPECT_THAT(offered_excuses(waits), ElementsAre());
+
+  for (const Duration age : {Duration{31min}, Duration{24h}}) {
+    const Cause timed_out = p.later(age).cause();
+    EXPECT_EQ(timed_out.attention, Attention::kNeedsSomebody);
+    EXPECT_THAT(timed_out.text, Not(HasSubstr("Fix the cause")));
+  }
+}
+
+TEST(Cause, ARerunOfTheSameTextStillNeedsAnOperator) {
+  const Cause cause = after_a_failure().later(24h).join("eu-west").cause();
+  EXPECT_EQ(cause.attention, Attention::kNeedsSomebody);
+  EXPECT_EQ(cause.sentences.front(), "Waiting for ap-south, us-east.");
+  EXPECT_EQ(cause.sentences.back(), "If the cause is fixed, run the pipelines of ap-south, us-east again.");
+}
+
+TEST(Cause, TwoTextsOfAMigrationArePendingOnce) {
+  Played p;
+  p.join("eu-west").join("us-east", Played::plan("0042", "another"));
+  EXPECT_THAT(pending_ids(p.record), ElementsAre("0042"));
+}
+
+TEST(Cause, AnAbortedRunKeepsItsPendingStepsAndNamesWhoWasMissing) {
+  Played p;
+  p.release("0041").later(24h).join("eu-west").join("us-east");
+  round::SeverRound sever;
+  sever.request = {IncarnationId{"operator"}, 1};
+  sever.actor = "ann";
+  sever.reason = "released by mistake";
+  p.say(sever);
+  for (const Duration age : {Duration{0}, Duration{24h}}) {
+    EXPECT_EQ(p.later(age).cause().text,
+              "Aborted by ann before it started: released by mistake. It was waiting for ap-south.");
+    EXPECT_THAT(pending_ids(p.record), ElementsAre("0042"));
+  }
+  EXPECT_THAT(pending_ids(p.join("eu-west", std::nullopt).record), ElementsAre()) << "its release ends at 0041 again";
+}
+
+TEST(Cause, ATimeoutAfterAnExcusedRunNamesTheRegion) {
+  Played p;
+  p.release("0040").later(24h).say(p.excuse("ap-south"));
+  p.join("eu-west", Played::plan("0041")).join("us-east", Played::plan("0041")).applied().later(24h);
+  EXPECT_EQ(p.join("eu-west").join("us-east").cause().text, "Waiting for ap-south.");
+  for (const Duration age : {Duration{31min}, Duration{24h}}) {
+    EXPECT_THAT(p.later(age).cause().text, HasSubstr("waited for ap-south."));
+    EXPECT_THAT(pending_ids(p.record), ElementsAre("0042"));
+  }
+}
+
+TEST(Cause, ATimeoutAtTheGateNamesWhatHoldsIt) {
+  Plan drop = Played::plan("0042");
+  drop.steps[0].stage = Stage::kPostDeploy;
+  Played p;
+  round::SetGate pause = p.set_gate();
+  pause.pause = true;
+  p.release("0041").later(24h).say(pause).join("eu-west", drop, 1);
+  for (const Duration age : {Duration{31min}, Duration{24h}}) {
+    EXPECT_EQ(p.later(age).cause().sentences.front(),
+              "Timed out: eu-west waited at the release gate, which holds 0042: post-deploy migrations are paused.");
+  }
+}
+
+TEST(Cause, AHoldIsMentionedWhateverElseTheStepWaitsFor) {
+  const std::string hold =
+      "0002 also has a hold of 2 h, which starts once all regions are ready and old code has stopped.";
+  Played p;
+  p.instance("eu", "v1").instance("eu", "v2").instance("us", "v2").vote("eu", "v2", {"0002"}, 2h);
+  EXPECT_THAT(p.cause().sentences, Contains(hold)) << "a vote is missing";
+  EXPECT_THAT(p.vote("us", "v2", {"0002"}, 2h).cause().sentences, Contains(hold)) << "old code runs";
+  round::SetGate pause = p.set_gate();
+  pause.pause = true;
+  EXPECT_THAT(p.instance("eu", "v1", true).say(pause).cause().sentences,
+              Contains("0002 also has a hold of 2 h, which has not ended."));
+}
+
+TEST(Cause, AnOfferToSkipARegionAlwaysWarnsOfLaterDrops) {
+  const std::string warning =
+      "An excuse also covers later drops. Migration 0042 can break old code in a region that is skipped.";
   const std::string advice = warning + " Only if no old code runs in ap-south, continue without it";
   Plan drop = Played::plan("0042");
   drop.steps[0].stage = Stage::kPostDeploy;
   Played p;
   p.release("0041").later(24h);
   Played additive = p;
-  EXPECT_EQ(additive.join("eu-west").join("us-east").cause().next.at(0).does, "Continue without ap-south");
-  EXPECT_EQ(excuse_warning(additive.record), "");
+  const std::string general =
+      "An excuse also covers later drops, which can break old code in a region that is skipped.";
+  EXPECT_EQ(excuse_warning(additive.record), general) << "with nothing pending";
+  EXPECT_THAT(additive.join("eu-west").join("us-east").cause().next.at(0).does, HasSubstr(general));
 
   EXPECT_EQ(p.join("eu-west", drop).join("us-east", drop).cause().next.at(0).does, advice);
   EXPECT_EQ(excuse_warning(p.record), warning);

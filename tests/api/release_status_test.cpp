@@ -131,9 +131,9 @@ TEST_F(ReleaseState, ARegionThatHasNotDeployedIsNeitherRolledBackNorOfferedToBeS
   EXPECT_EQ(pending_migrations(record()).size(), 1U);
   stop("us", "v1");
   EXPECT_EQ(cause().next.size(), 1U) << "an idle region is not down";
-  EXPECT_EQ(
-      excuse_warning(record(), PartyName{"us"}),
-      "us is on v1, which cannot start once " + pending_migrations(record()).front().step.id.value + " is applied.");
+  EXPECT_EQ(excuse_warning(record(), PartyName{"us"}),
+            "An excuse also covers later drops. us is on v1, which cannot start once " +
+                pending_migrations(record()).front().step.id.value + " is applied.");
 }
 
 TEST_F(ReleaseState, AnOldInstanceNeedsAnOperatorAnHourAfterTheLastVote) {

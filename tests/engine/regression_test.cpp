@@ -1,5 +1,6 @@
 // A store that goes back in time below a running daemon: what the daemon saw is put to the record, and nothing is
 // granted twice.
+#include <map>
 #include <mutex>
 
 #include "round/view.h"
@@ -201,6 +202,57 @@ TEST(Regression, IsNoticedIfItReturnsToWhatTheLastPollFound) {
   EXPECT_EQ(engine->health().resynchronising_targets, 0u);
   poll();
   EXPECT_EQ(engine->health().resynchronising_targets, 1u);
+}
+
+// Many targets on several lanes, of which only the first polls. No client calls after the store is emptied.
+class IdleAfterFlush {
+ public:
+  static constexpr std::size_t kTargets = 16;
+
+  explicit IdleAfterFlush(std::size_t cache_bytes) {
+    Options options = quick_options();
+    options.lanes = 4;
+    options.cache_bytes_max = cache_bytes;
+    const auto engine = make_stepped_engine(store_, options, clock_);
+    EXPECT_TRUE(engine->start().has_value());
+    const auto polls = [&] {
+      for (int turn = 0; turn < 4; ++turn) {
+        clock_.awake += options.poll;
+        engine->turn();
+      }
+    };
+    for (std::size_t i = 0; i < kTargets; ++i) {
+      const std::string name = "target-" + std::to_string(i);
+      engine->submit(TargetName{name}, join_of(name, "eu", "e1", 3), [](const auto&) {});
+    }
+    polls();
+    const auto watching = engine->watch_all("", [&](const Update& u) { told[u.state->record.target.value] = u.state; });
+    polls();
+    EXPECT_TRUE(told.empty()) << "nothing is lost yet";
+    store_.flush();
+    polls();
+  }
+
+  std::map<std::string, TargetStatePtr> told;
+
+ private:
+  HandClock clock_;
+  TimeMachine store_;
+};
+
+TEST(Regression, EveryCachedTargetLearnsOfAnEmptiedStore) {
+  const IdleAfterFlush world(1 << 20);
+  EXPECT_EQ(world.told.size(), IdleAfterFlush::kTargets);
+  for (const auto& [name, state] : world.told) {
+    EXPECT_FALSE(state->gone) << name;
+    EXPECT_NE(state->record.annex.store_lost_at, Instant{}) << name << " was never claimed, but may have had a pause";
+  }
+}
+
+TEST(Regression, WatchersLearnThatATargetOutsideTheCacheIsGone) {
+  const IdleAfterFlush world(0);
+  EXPECT_EQ(world.told.size(), IdleAfterFlush::kTargets);
+  for (const auto& [name, state] : world.told) EXPECT_TRUE(state->gone) << name;
 }
 
 TEST(Regression, NobodyIsElectedWhileAnotherServerIsSuspected) {

@@ -105,6 +105,32 @@ TEST(RedisCluster, TheStoreIsFoundAgainWhenItsSlotMoves) {
   EXPECT_TRUE(heard);
 }
 
+// Only Valkey 9 has a database other than 0 here; SYZYGY_TEST_REDIS selects it.
+TEST(RedisCluster, AListIsCompleteAfterEachKeyOfAMove) {
+  const std::string prefix = new_prefix();
+  const int database = RedisCluster::last_database();
+  const std::string number = std::to_string(database);
+  const auto store =
+      open_redis("redis://" + cluster().node(0).address() + "/" + number + "?" + kPatient + "&prefix=" + prefix);
+  ASSERT_TRUE(store);
+  const std::string epoch = store->epoch();
+  for (const char* key : {"a", "b", "c"}) commit_one(*store, {.key = key, .bytes = "1"});
+  const int slot = RedisCluster::slot_of(cluster().node(0), "{" + prefix + "}:epoch");
+  RedisServer& from = cluster().owner_of(slot, database);
+  RedisServer& to = &from == &cluster().node(0) ? cluster().node(2) : cluster().node(0);
+
+  RedisCluster::begin_move(slot, from, to);
+  for (const char* kind : {":record:b", ":index", ":epoch", ":record:a", ":record:c"}) {
+    const std::string key = "{" + prefix + "}" + kind;
+    ASSERT_EQ(from.ask({"MIGRATE", "127.0.0.1", std::to_string(to.port()), key, number, "5000"}, database), "OK");
+    EXPECT_THAT(keys_of(*store, "", 2), ElementsAre("a", "b", "c")) << "after " << kind;
+    EXPECT_EQ(store->epoch(), epoch) << "after " << kind;
+  }
+  RedisCluster::move_keys(slot, from, to, database);
+  RedisCluster::finish_move(slot, from, to);
+  EXPECT_THAT(keys_of(*store, "", 2), ElementsAre("a", "b", "c"));
+}
+
 // ---- sentinels ----
 
 class RedisSentinel : public ::testing::Test {

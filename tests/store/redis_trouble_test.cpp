@@ -198,6 +198,14 @@ TEST(RedisTrouble, AnEvictingServerIsRefusedUnlessThatIsAccepted) {
   EXPECT_EQ(refusal_of(server.url()).reason, "STORE_EVICTS");
 }
 
+TEST(RedisTrouble, AnEvictedRecordDoesNotEndAList) {
+  const std::string prefix = new_prefix();
+  const auto store = open_redis(RedisServer::shared().url("prefix=" + prefix));
+  for (const char* key : {"a", "b", "c", "d", "e", "f"}) commit_one(*store, {.key = key});
+  for (const char* key : {"b", "c", "d"}) RedisServer::shared().ask({"DEL", "{" + prefix + "}:record:" + key});
+  EXPECT_THAT(keys_of(*store, "", 2), ::testing::ElementsAre("a", "e", "f"));
+}
+
 TEST(RedisTrouble, WarnsOfWhatMayBeLost) {
   EXPECT_THAT(open_redis(RedisServer::shared().url("prefix=" + new_prefix()))->warnings(), IsEmpty());
   RedisServer server({"appendfsync everysec"});

@@ -181,12 +181,13 @@ std::string RedisServer::url(const std::string& options) const {
   return "redis://" + address() + "/" + (options.empty() ? "" : "?" + options);
 }
 
-std::string RedisServer::ask(const Words& words) const {
+std::string RedisServer::ask(const Words& words, int database) const {
   const timeval limit{.tv_sec = 5, .tv_usec = 0};
   const std::unique_ptr<redisContext, decltype(&redisFree)> connection(
       redisConnectWithTimeout("127.0.0.1", port_, limit), &redisFree);
   if (!connection || connection->err != 0) return {};
   redisSetTimeout(connection.get(), limit);
+  if (database != 0) freeReplyObject(redisCommand(connection.get(), "SELECT %d", database));
   std::vector<const char*> text;
   std::vector<std::size_t> sizes;
   for (const std::string& word : words) {
@@ -207,11 +208,14 @@ bool RedisServer::becomes(const Words& words, const std::string& text) const {
 
 // ---- a cluster ----
 
+int RedisCluster::last_database() {
+  return RedisServer::shared().ask({"CONFIG", "GET", "cluster-databases"}).starts_with("cluster-databases") ? 2 : 0;
+}
+
 RedisCluster::RedisCluster() {
-  for (int i = 0; i < 3; ++i) {
-    nodes_.push_back(
-        std::make_unique<RedisServer>(std::vector<std::string>{"cluster-enabled yes", "cluster-node-timeout 15000"}));
-  }
+  std::vector<std::string> settings{"cluster-enabled yes", "cluster-node-timeout 15000"};
+  if (const int last = last_database(); last > 0) settings.push_back("cluster-databases " + std::to_string(last + 1));
+  for (int i = 0; i < 3; ++i) nodes_.push_back(std::make_unique<RedisServer>(settings));
   constexpr int kSlots = 16'384;
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const auto first = static_cast<int>(i * kSlots / nodes_.size());
@@ -246,9 +250,9 @@ int RedisCluster::slot_of(RedisServer& any, const std::string& key) {
   return std::stoi(any.ask({"CLUSTER", "KEYSLOT", key}));
 }
 
-RedisServer& RedisCluster::owner_of(int slot) {
+RedisServer& RedisCluster::owner_of(int slot, int database) {
   for (const auto& node : nodes_) {
-    if (node->ask({"CLUSTER", "COUNTKEYSINSLOT", std::to_string(slot)}) != "0") return *node;
+    if (node->ask({"CLUSTER", "COUNTKEYSINSLOT", std::to_string(slot)}, database) != "0") return *node;
   }
   throw std::runtime_error("no node has a key in slot " + std::to_string(slot));
 }
@@ -259,14 +263,15 @@ void RedisCluster::begin_move(int slot, RedisServer& from, RedisServer& to) {
   from.ask({"CLUSTER", "SETSLOT", number, "MIGRATING", to.ask({"CLUSTER", "MYID"})});
 }
 
-void RedisCluster::move_keys(int slot, RedisServer& from, RedisServer& to) {
+void RedisCluster::move_keys(int slot, RedisServer& from, RedisServer& to, int database) {
   for (;;) {
-    std::istringstream keys(from.ask({"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), "10"}));
+    std::istringstream keys(from.ask({"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), "10"}, database));
     std::string key;
     bool any = false;
     while (std::getline(keys, key)) {
       any = true;
-      const std::string moved = from.ask({"MIGRATE", "127.0.0.1", std::to_string(to.port()), key, "0", "5000"});
+      const std::string moved = from.ask(
+          {"MIGRATE", "127.0.0.1", std::to_string(to.port()), key, std::to_string(database), "5000"}, database);
       if (moved != "OK") throw std::runtime_error("cannot move " + key + ": " + moved);
     }
     if (!any) return;

@@ -36,7 +36,7 @@ class RedisServer {
 
   // What the server answers, as one text: an array's elements each on a line, an error with "ERR: " before it. Empty
   // where it does not answer. Not for TLS ports.
-  std::string ask(const Words& words) const;
+  std::string ask(const Words& words, int database = 0) const;
   // Until ask(words) contains `text`; false after 30 s.
   [[nodiscard]] bool becomes(const Words& words, const std::string& text) const;
 
@@ -58,11 +58,13 @@ class RedisServer {
 class RedisCluster {
  public:
   RedisCluster();
+  // 2 with Valkey 9 or later, and 0 with a server whose cluster has no other.
+  static int last_database();
   [[nodiscard]] RedisServer& node(std::size_t i) { return *nodes_[i]; }
-  [[nodiscard]] RedisServer& owner_of(int slot);
+  [[nodiscard]] RedisServer& owner_of(int slot, int database = 0);
   // Gives a slot, and every key in it, to another node as an operator would: in these three steps.
   static void begin_move(int slot, RedisServer& from, RedisServer& to);
-  static void move_keys(int slot, RedisServer& from, RedisServer& to);
+  static void move_keys(int slot, RedisServer& from, RedisServer& to, int database = 0);
   static void finish_move(int slot, RedisServer& from, RedisServer& to);
   static int slot_of(RedisServer& any, const std::string& key);
 

@@ -442,7 +442,8 @@ TEST(Response, GoldenJson) {
       R"("cause":{"attention":"ATTENTION_WORKS","text":"eu is applying 0004 (1 of 1).",)"
       R"("roundId":"r-2","state":"ROUND_STATE_APPLYING","here":["eu"],"step":"0004","since":"1970-01-01T00:16:39.500Z",)"
       R"("headline":"eu is applying 0004 (1 of 1)."},"gateMode":"GATE_MODE_ENFORCE",)"
-      R"("releaseStatus":{"pending":[{"id":"0004","stage":"STAGE_PRE_DEPLOY"}]}})");
+      R"("releaseStatus":{"pending":[{"id":"0004","stage":"STAGE_PRE_DEPLOY"}]},)"
+      R"("excuseWarning":"An excuse also covers later drops, which can break old code in a region that is skipped."})");
 }
 
 TEST(Response, ASummaryShowsTheRoundThatHoldsTheTarget) {

@@ -28,6 +28,13 @@ std::string result_text(const Context& context, const v1::SetTargetRequest& requ
   return escape_controls(request.excuse().party()) + " is not excused\n";
 }
 
+// Empty unless the party is excused.
+std::string excuse_warning(const v1::Target& target, const std::string& party) {
+  if (std::ranges::count(target.excuses(), party, &v1::Excuse::party) == 0) return "";
+  const auto region = std::ranges::find(target.regions(), party, &v1::Region::party);
+  return region != target.regions().end() ? region->excuse_warning() : target.excuse_warning();
+}
+
 Exit send(const Context& context, v1::SetTargetRequest request) {
   const auto client = SYZYGY_TRY(open_client(context));
   *request.mutable_request() = fresh_request();
@@ -41,11 +48,9 @@ Exit send(const Context& context, v1::SetTargetRequest request) {
                           archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
   }
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
-  for (const v1::Region& region : answer->target().regions()) {
-    if (region.excused() && region.party() == request.excuse().party() && !region.excuse_warning().empty()) {
-      context.reporter.warn(escape_controls(region.excuse_warning()) +
-                            " To wait for it again, rerun this command with --end instead of --for.");
-    }
+  if (const std::string warning = excuse_warning(answer->target(), request.excuse().party()); !warning.empty()) {
+    context.reporter.warn(escape_controls(warning) +
+                          " To wait for it again, rerun this command with --end instead of --for.");
   }
   if (context.settings.collected != nullptr) return kExitOk;  // rebind() prints one result for all tenants
   fmt::print("{}", context.settings.output == "json" ? to_json(answer->target()) + "\n"

@@ -186,6 +186,7 @@ std::string verbose_rounds(const v1::Target& target) {
 }
 
 std::string listed_state(const v1::TargetSummary& target) {
+  if (target.gone()) return "GONE";
   if (target.archived()) return "ARCHIVED";
   // A cause without a round, such as an incompatible release, matters more than the outcome of the last one.
   if (std::string label = escape_controls(target.cause().label());
@@ -211,13 +212,14 @@ std::string target_report(const v1::Target& target, const workflow::CommandCompl
 }
 
 std::string excuse_line(const v1::Excuse& excuse) {
-  return fmt::format("excused: {} until {} ({})", escape_controls(excuse.party()), workflow::time_text(excuse.until()),
-                     escape_controls(excuse.reason()));
+  return fmt::format("excused: {} until {} ({}); this also covers later drops", escape_controls(excuse.party()),
+                     workflow::time_text(excuse.until()), escape_controls(excuse.reason()));
 }
 
 std::string target_line(const v1::TargetSummary& target) {
-  return fmt::format("{:<24} {:<14} {}", escape_controls(target.name()), listed_state(target),
-                     escape_controls(target.text()));
+  return fmt::format("{:<24} {:<14} {}{}{}", escape_controls(target.name()), listed_state(target),
+                     escape_controls(target.text()), target.paused() ? " [paused]" : "",
+                     target.store_lost() ? " [store lost]" : "");
 }
 
 }  // namespace syzygy::cli

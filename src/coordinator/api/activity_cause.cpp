@@ -29,14 +29,6 @@ std::string reading_text(double value) {
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10);
 }
 
-std::string rough_duration(Duration duration) {
-  const std::int64_t seconds = (duration.count() + 999) / 1'000;
-  const std::int64_t minutes = (seconds + 30) / 60;
-  if (seconds < 100) return std::to_string(seconds) + " s";
-  if (minutes < 100) return std::to_string(minutes) + " min";
-  return std::to_string(minutes / 60) + " h" + (minutes % 60 == 0 ? "" : " " + std::to_string(minutes % 60) + " min");
-}
-
 std::string signal_name(activity::Throttle signal) {
   switch (signal) {
     case activity::Throttle::kReplicaLag:

@@ -27,11 +27,6 @@ constexpr Instant kBeforeAllDeadlines{};
 constexpr char kStoreLossText[] =
     "The daemon's store was lost or restored, so a pause and other settings of the release gate may be gone.";
 
-bool has_lost_store(const round::Record& record) {
-  const Instant at = record.annex.store_lost_at;
-  return at != Instant{} && record.now < at + kStoreLossLasts && !record.archived;
-}
-
 bool has_live_vote(const round::Round& r) {
   return std::ranges::any_of(r.members, [](const round::Member& member) {
     return member.standing == round::Standing::kLive && member.vote_until != Instant{};
@@ -295,6 +290,11 @@ std::vector<Alert> alerts_of(const round::Record& record, Duration delay, std::s
     alert.from = earlier->from;
   }
   return alerts;
+}
+
+bool has_lost_store(const round::Record& record) {
+  const Instant at = record.annex.store_lost_at;
+  return at != Instant{} && record.now < at + kStoreLossLasts && !record.archived;
 }
 
 Cause with_store_loss(const round::Record& record, Cause cause) {

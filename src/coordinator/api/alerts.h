@@ -49,6 +49,9 @@ struct Alert {
   [[nodiscard]] bool is_stalled() const { return kind == Kind::kOverdue || kind == Kind::kVotesExpired; }
 };
 
+// Whether the target has the alert kStoreLost.
+bool has_lost_store(const round::Record& record);
+
 // Whether the target waits for something other than the end of a pause.
 inline bool can_stall(const round::Record& record, Attention attention) {
   return attention == Attention::kWaits && !record.ballots.empty() && !record.gate.paused;

@@ -9,6 +9,7 @@
 #include "api/lock_wait.h"
 #include "api/release_status.h"
 #include "base/name.h"
+#include "base/step_order.h"
 #include "base/text.h"
 #include "round/failures.h"
 #include "round/gate.h"
@@ -164,6 +165,12 @@ std::string name_or_id(const round::Record& record, const Step& step) {
   return name.empty() ? step.id.value : name;
 }
 
+// "in eu (host a) at step 0002_email: column "x" does not exist."
+std::string where_and_why(const round::Record& record, const round::StepFailure& failure) {
+  return with_stop("in " + party_on(failure.party, failure.host) + " at step " + name_or_id(record, failure.step) +
+                   ": " + first_line(failure.message));
+}
+
 Cause failed(const round::Record& record, const round::StepFailure& failure) {
   Cause out;
   out.attention = Attention::kNeedsSomebody;
@@ -171,10 +178,48 @@ Cause failed(const round::Record& record, const round::StepFailure& failure) {
   out.state = State::kFailed;
   out.step = failure.step.id.value;
   out.since = failure.at;
-  out.add(with_stop("Failed in " + party_on(failure.party, failure.host) + " at step " +
-                    name_or_id(record, failure.step) + ": " + first_line(failure.message)));
+  out.add("Failed " + where_and_why(record, failure));
   out.add(kFailureAdvice);
   return out;
+}
+
+// The round that a cause describes; nullptr if it describes the target.
+const round::Round* round_of(const round::Record& record, const Cause& cause) {
+  const auto found = std::ranges::find(record.rounds, cause.round, &round::Round::id);
+  if (found != record.rounds.end()) return &*found;
+  return record.past && record.past->id == cause.round ? &*record.past : nullptr;
+}
+
+// Whether the round has another text of the migration that failed.
+bool corrects(const round::Round& r, const round::StepFailure& failure) {
+  const auto is_that_migration = [&](const Step& step) { return same_id(step.id, failure.step.id); };
+  return r.opened_at >= failure.at && round::is_forward(r.plan) && !round::has_step(r.plan, failure.step) &&
+         std::ranges::any_of(r.plan.steps, is_that_migration);
+}
+
+// Whether pipelines were rerun with the same text. Votes outlive a failure, so they show no such intent.
+bool repeats(const round::Round& r, const round::StepFailure& failure) {
+  return failure.unvoted && r.state == State::kGathering && round::has_step(r.plan, failure.step) &&
+         std::ranges::any_of(r.members, round::is_present);
+}
+
+// `cause` is that of `r`, which corrects or repeats the failed migration.
+Cause retried(const round::Record& record, const round::Round& r, const round::StepFailure& failure, Cause cause) {
+  const bool is_corrected = corrects(r, failure);
+  if (r.state == State::kGathering && !cause.here.empty()) {
+    cause.add(names_of(cause.here) + (cause.here.size() == 1 ? " is" : " are") + " ready to apply " +
+              (is_corrected ? "a corrected " : "the unchanged ") + step_called(record, r, failure.step.id) + ".");
+  }
+  cause.add("The previous attempt failed " + where_and_why(record, failure));
+  // A Job restarts by itself, so an unchanged migration does not show that anything was fixed.
+  if (!is_corrected) cause.attention = Attention::kNeedsSomebody;
+  if (r.state != State::kGathering || cause.missing.empty() || !failure.unvoted) return cause;
+  // Their pipelines ended with that failure, so these regions are not down, and need no excuse.
+  cause.add((is_corrected ? "Run" : "If the cause is fixed, run") +
+            std::string(cause.missing.size() == 1 ? " the pipeline of " : " the pipelines of ") +
+            names_of(cause.missing) + " again.");
+  cause.next.clear();
+  return cause;
 }
 
 // `cause` is that of the last round, whose failure may have been dealt with since.
@@ -200,19 +245,91 @@ Cause succeeded(const round::Record& record, const round::Round& r) {
   return out;
 }
 
+// The parties that joined a round which ended while it gathered.
+std::set<PartyName> arrived_parties(const round::Record& record, const round::Round& r) {
+  // A retired round also lists the parties of earlier rounds (round/last_outcome.cpp).
+  const bool is_past = record.past && &r == &*record.past;
+  std::set<PartyName> came;
+  for (const round::Member& member : r.members) {
+    const bool is_inherited = member.standing == round::Standing::kLapsed ||
+                              (member.standing == round::Standing::kLeft && member.joined_at < r.opened_at);
+    if (!is_past || !is_inherited) came.insert(member.party);
+  }
+  return came;
+}
+
+// The parties that such a round expected, and that never joined.
+std::set<PartyName> absent_parties(const round::Record& record, const round::Round& r,
+                                   const std::set<PartyName>& came) {
+  const auto never_came = [&](std::set<PartyName> parties) {
+    std::erase_if(parties, [&](const PartyName& party) { return came.contains(party); });
+    return parties;
+  };
+  if (!r.effective.roster.empty()) return never_came(r.effective.roster);
+  std::set<PartyName> expected = round::usual_parties(record, r);
+  for (const round::Member& member : r.members) {
+    if (member.standing == round::Standing::kLapsed) expected.insert(member.party);
+  }
+  std::set<PartyName> absent = never_came(std::move(expected));
+  // The previous round may have run without an excused party. Use all known names if their number fits.
+  std::set<PartyName> known = never_came(round::known_parties(record));
+  std::erase_if(known, [&](const PartyName& party) { return record.excuses.contains(party); });
+  return known.size() > absent.size() && came.size() + known.size() == r.effective.parties ? known : absent;
+}
+
+// What the gate would say if the parties that timed out were still waiting.
+round::GateView gate_after_timeout(const round::Record& record, const round::Round& r) {
+  round::Round waiting = r;
+  waiting.state = State::kGathering;
+  for (std::size_t i = 0; i < r.members.size(); ++i) {
+    if (has_timed_out(record, r, r.members[i])) waiting.members[i].standing = round::Standing::kLive;
+  }
+  return round::look_at_gate(record, waiting, record.now);
+}
+
+// Explains the timeout of a round that had its quorum.
+void explain_timeout_with_quorum(const round::Record& record, const round::Round& r, Cause& out) {
+  const round::GateView gate = gate_after_timeout(record, r);
+  if (!gate.shut) {
+    out.add("Timed out: " + names_of(out.here) + " stopped waiting before anything was applied.");
+    out.add(round::is_gated(r.plan) ? "The release gate is open now. Run the pipelines again."
+                                    : "Run the pipelines again.");
+    return;
+  }
+  const StepId& step = r.plan.steps[gate.step].id;
+  out.step = step.value;
+  out.add(
+      "Timed out: " + names_of(out.here) + " waited at the release gate, which holds " + step_called(record, r, step),
+      round::obstacles_of(gate));
+  out.add("Run the pipelines again once the gate is open.");
+  out.next.push_back(suggest_inspection(record, "List the releases and instances in each region"));
+  if (gate.paused) out.next.push_back(suggest_resume(record));
+}
+
+Cause dissolved(const round::Record& record, const round::Round& r) {
+  Cause out;
+  out.since = r.ended_at;
+  out.add(r.sever ? with_stop("Aborted by " + r.sever->actor + " before it started: " + r.sever->reason)
+                  : "Aborted before it started.");
+  const std::set<PartyName> came = arrived_parties(record, r);
+  // A vote for another plan may have counted, so the members of a round with votes do not show who was missing.
+  if (came.size() >= r.effective.parties || !record.ballots.empty()) return out;
+  const std::set<PartyName> absent = absent_parties(record, r, came);
+  out.missing.assign(absent.begin(), absent.end());
+  if (!absent.empty()) out.add("It was waiting for " + names_of(absent) + ".");
+  return out;
+}
+
 // `here` are the parties that waited until their deadline; `missing` those that were expected and never joined.
 Cause expired(const round::Record& record, const round::Round& r) {
   Cause out;
   out.since = r.ended_at;
-  const bool past = record.past && &r == &*record.past;  // then the standings encode this (round/last_outcome.cpp)
-  std::set<PartyName> waited, came, absent;
+  std::set<PartyName> waited;
   for (const round::Member& member : r.members) {
     if (has_timed_out(record, r, member)) waited.insert(member.party);
-    (past && member.standing == round::Standing::kLapsed ? absent : came).insert(member.party);
   }
-  absent.insert(r.effective.roster.begin(), r.effective.roster.end());
-  if (r.effective.roster.empty()) absent.merge(round::usual_parties(record, r));
-  for (const PartyName& party : came) absent.erase(party);
+  const std::set<PartyName> came = arrived_parties(record, r);
+  std::set<PartyName> absent = absent_parties(record, r, came);
   std::set<PartyName> departed = departed_parties(record, r);
   std::erase_if(departed, [&](const PartyName& party) { return came.contains(party); });
   for (const PartyName& party : departed) absent.erase(party);
@@ -228,8 +345,7 @@ Cause expired(const round::Record& record, const round::Round& r) {
   out.missing_unnamed = lacked - std::min(lacked, absent.size() + departed.size());
   if (lacked == 0) {
     out.missing.clear();
-    out.add("Timed out: " + names_of(waited) + " stopped waiting before anything was applied.");
-    out.add("Run the pipelines again.");
+    explain_timeout_with_quorum(record, r, out);
     return out;
   }
   if (const auto others = parties_with_other_plan(record, r); !others.empty()) {
@@ -303,11 +419,14 @@ Cause with_failure(const round::Record& record, Cause cause) {
   if (failure == nullptr) return without_resolved_failure(record, std::move(cause));
   if (failure->round == cause.round) return cause;
   Cause out = failed(record, *failure);
-  const auto shown = std::ranges::find(record.rounds, cause.round, &round::Round::id);
-  const bool only_lacks_retry = shown != record.rounds.end() && shown->state == State::kGathering &&
+  const round::Round* shown = round_of(record, cause);
+  const bool only_lacks_retry = shown != nullptr && shown->state == State::kGathering &&
                                 round::has_step(shown->plan, failure->step) &&
                                 round::ready_steps(record, *shown, record.now) > 0;
   if (cause.attention == Attention::kQuiet || only_lacks_retry) return out;
+  const bool is_retry =
+      shown != nullptr && shown->state != State::kFailed && (corrects(*shown, *failure) || repeats(*shown, *failure));
+  if (is_retry) return retried(record, *shown, *failure, std::move(cause));
   out.add(cause);
   out.next = std::move(cause.next);
   return out;
@@ -366,9 +485,7 @@ Cause cause_of(const round::Record& record, const round::Round& r) {
       out = expired(record, r);
       break;
     case State::kDissolved:
-      out.since = r.ended_at;
-      out.add(r.sever ? with_stop("Aborted by " + r.sever->actor + " before it started: " + r.sever->reason)
-                      : "Aborted before it started.");
+      out = dissolved(record, r);
       break;
     case State::kSuperseded:
       out.since = r.ended_at;
@@ -407,6 +524,7 @@ Cause cause_of(const round::Record& record, bool frozen) {
     out.attention = Attention::kWaits;
     out.add(with_stop("Resynchronising; no migration runs until that ends: " + record.resync->why));
     out.since = record.resync->since;
+    out.label = "Resynchronising";  // the last round that the store has may be long outdated
     return with_store_loss(record, std::move(out));
   }
   if (record.archived) {

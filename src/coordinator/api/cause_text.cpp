@@ -99,6 +99,14 @@ std::string count_of(std::size_t n, const char* one, const char* many) {
   return std::to_string(n) + " " + (n == 1 ? one : many);
 }
 
+std::string rough_duration(Duration duration) {
+  const std::int64_t seconds = (duration.count() + 999) / 1'000;
+  const std::int64_t minutes = (seconds + 30) / 60;
+  if (seconds < 100) return std::to_string(seconds) + " s";
+  if (minutes < 100) return std::to_string(minutes) + " min";
+  return std::to_string(minutes / 60) + " h" + (minutes % 60 == 0 ? "" : " " + std::to_string(minutes % 60) + " min");
+}
+
 std::string with_stop(std::string text) {
   while (text.ends_with(' ')) text.pop_back();
   if (!text.empty() && text.back() != '.' && text.back() != '?' && text.back() != '!') text += '.';
@@ -187,10 +195,8 @@ NextCommand suggest_excuse(const round::Record& record, const PartyName& party) 
   std::vector<std::string> arguments{"target", "excuse", record.target.value, party.value,
                                      "--for",  "2h",     "--reason",          kReasonPlaceholder};
   if (!round::known_parties(record).contains(party)) arguments.emplace_back("--new-name");
-  const std::string warning = excuse_warning(record, party);
-  if (warning.empty()) return suggest(std::move(arguments), "Continue without " + party.value);
-  return suggest(std::move(arguments),
-                 warning + " Only if no old code runs in " + party.value + ", continue without it");
+  return suggest(std::move(arguments), excuse_warning(record, party) + " Only if no old code runs in " + party.value +
+                                           ", continue without it");
 }
 
 NextCommand suggest_inspection(const round::Record& record, std::string does) {

@@ -34,6 +34,8 @@ std::string names_of(const Names& names) {
 inline bool is_django(const round::Member& member) { return round::is_django(member.client_version); }
 
 std::string count_of(std::size_t n, const char* one, const char* many);
+// "90 s", "15 min" or "2 h 5 min".
+std::string rough_duration(Duration duration);
 // Ends the text with a full stop unless it has one.
 std::string with_stop(std::string text);
 // The step's name if it is known, otherwise its ID.
@@ -80,7 +82,8 @@ Cause with_rollbacks(const round::Record& record, Cause cause);
 // nullopt if no incompatible release is running.
 std::optional<Cause> incompatibility_cause(const round::Record& record);
 
-// Puts a failed migration that is still pending before `cause`, and quietens one that no longer is. (cause.cpp)
+// Puts a failed migration that is still pending before `cause` or, if that is its retry, after it. Quietens a failure
+// whose migration is no longer pending. (cause.cpp)
 Cause with_failure(const round::Record& record, Cause cause);
 
 // REQUIRES: the round is gathering. (gathering_cause.cpp)

@@ -6,6 +6,7 @@
 
 #include "api/cause_text.h"
 #include "api/release_status.h"
+#include "base/name.h"
 #include "base/release_name.h"
 #include "base/step_order.h"
 #include "round/deployers.h"
@@ -160,6 +161,19 @@ class Gathering {
     offer({"gate", "--pause"}, "During an incident, pause to keep a rollback possible");
   }
 
+  // For a step that waits for something besides its hold. Only screens get this; the text is long enough.
+  void mention_hold(const round::GateView& gate, bool has_begun) {
+    Duration hold{0};
+    for (const round::Support::Backer& backer : round::Support(record_, r_).of(gate.step)) {
+      hold = std::max(hold, backer.member->hold);
+    }
+    if (hold.count() == 0 || (has_begun && !gate.hold_ends)) return;
+    out_.sentences.push_back(
+        escape_controls(name_of(gate.step) + " also has a hold of " + rough_duration(hold) +
+                        (has_begun ? ", which has not ended."
+                                   : ", which starts once all regions are ready and old code has stopped.")));
+  }
+
   void explain_suspension(const round::GateView& gate) {
     if (round::needs_deployed(record_, gate.suspended.front().party) && !r_.plan.opaque) {
       out_.add("A suspended vote counts again once its pipeline votes with --deployed.");
@@ -179,6 +193,7 @@ class Gathering {
     out_.add("The release gate holds " + name_of(gate.step), round::obstacles_of(gate));
     if (gate.paused && round::follows_revert(*record_.gate.paused))
       out_.add(with_stop("The pause began when " + record_.gate.paused->reason));
+    mention_hold(gate, gate.holds.empty() && gate.suspended.empty());
     if (!gate.needs_action() && !gate.paused) {
       out_.next_attempt_at = gate.opens_at;
       return;
@@ -286,6 +301,7 @@ class Gathering {
     if (paused) out_.add(pause_text(record_));
     explain_wait(unexplained);
     for (const std::string& reason : reasons_) out_.add(reason);
+    if (round::is_gated(r_.plan)) mention_hold(round::look_at_gate(record_, r_, record_.now), false);
     if (unexplained == 0 && explained_.size() > converging_) out_.attention = Attention::kNeedsSomebody;  // none is due
     if (has_votes_ && round::is_gated(r_.plan) && out_.attention == Attention::kWaits) out_.label = "Rolling out";
     if (paused) return offer_resume(record_, out_);

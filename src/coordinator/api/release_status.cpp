@@ -14,6 +14,8 @@
 #include "base/name.h"
 #include "base/release_name.h"
 #include "base/repeatable.h"
+#include "base/step_order.h"
+#include "round/failures.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/step_state.h"
@@ -76,6 +78,18 @@ class PendingList {
     return std::move(pending_);
   }
 
+  // Like collect(), but with what the last round has left unapplied, and with one entry for all texts of a migration.
+  std::vector<PendingMigration> collect_for_display(const std::set<ReleaseName>& current) && {
+    if (const round::Round* last = foremost(record_); last != nullptr && has_left_steps(*last)) add_unapplied(*last);
+    std::vector<PendingMigration> all = std::move(*this).collect(current);
+    std::set<std::pair<StepId, Direction>> listed;
+    std::vector<PendingMigration> distinct;
+    for (PendingMigration& one : all) {
+      if (listed.emplace(one.step.id, one.step.direction).second) distinct.push_back(std::move(one));
+    }
+    return distinct;
+  }
+
  private:
   void add(const Step& step, bool running = false) {
     const round::StepKey key = round::key_of(step);
@@ -93,6 +107,34 @@ class PendingList {
       const round::StepState state = round::state_of_step(record_, r, index);
       if (state == round::StepState::kApplied) seen_.insert(round::key_of(r.plan.steps[index]));
       add(r.plan.steps[index], state == round::StepState::kRunning);
+    }
+  }
+
+  [[nodiscard]] bool has_left_steps(const round::Round& r) const {
+    if (r.state != round::State::kFailed)
+      return r.state == round::State::kExpired || r.state == round::State::kDissolved;
+    const auto& failures = record_.annex.failures;
+    const auto failure = std::ranges::find(failures, r.id, &round::StepFailure::round);
+    const bool was_withdrawn =
+        failure != failures.end() && !failure->aborted && !round::is_unresolved(record_, *failure);
+    return !was_withdrawn;
+  }
+
+  // Whether the step was applied after the round, or one of its parties has returned with a release that lacks it.
+  [[nodiscard]] bool is_outdated(const round::Round& r, const Step& step) const {
+    const auto has_returned_without_it = [&](const round::Member& member) {
+      const auto visit = record_.visits.find(member.party);
+      return visit != record_.visits.end() && visit->second.at > r.ended_at &&
+             compare_ids(visit->second.last_step, step.id.value) < 0;
+    };
+    if (step.direction == Direction::kDown) return false;
+    return is_known_as_applied(record_, step) || std::ranges::count(record_.history.steps, step.id) > 0 ||
+           std::ranges::any_of(r.members, has_returned_without_it);
+  }
+
+  void add_unapplied(const round::Round& ended) {
+    for (std::size_t index = ended.outcome ? ended.outcome->steps_done : 0; index < ended.plan.steps.size(); ++index) {
+      if (!is_outdated(ended, ended.plan.steps[index])) add(ended.plan.steps[index]);
     }
   }
 
@@ -250,6 +292,9 @@ ReleaseName release_of_pending(const round::Record& record, std::set<ReleaseName
   return newest == deployed.end() || last.direction == Direction::kDown ? ReleaseName{} : *newest;
 }
 
+// It precedes every more exact warning, because an excuse outlasts the migrations that are pending when it is given.
+constexpr char kExcuseScope[] = "An excuse also covers later drops";
+
 bool has_instances(const round::Record& record, const PartyName& party) {
   return std::ranges::any_of(record.gate.presences.all(),
                              [&](const auto& entry) { return entry.second.party == party; });
@@ -316,6 +361,7 @@ ReleaseStatus release_status(const round::Record& record) {
   status.unfinished = unfinished_migrations(record, current, status.pending);
   status.may_have_dropped = status.may_have_dropped || last_applied_post_deploy(record);
   if (!status.pending.empty()) status.pending_release = release_of_pending(record, current, status.pending.back().step);
+  status.pending = PendingList(record).collect_for_display(current);
   if (status.pending.size() > kPendingListedMax) {
     status.pending_omitted = status.pending.size() - kPendingListedMax;
     status.pending.resize(kPendingListedMax);
@@ -384,7 +430,7 @@ ReleaseName idle_release(const round::Record& record, const PartyName& party) {
 
 std::string excuse_warning(const round::Record& record) {
   const auto warning = [](const std::string& subject) {
-    return escape_controls(subject + " can break old code in a region that is skipped.");
+    return escape_controls(kExcuseScope + (". " + subject) + " can break old code in a region that is skipped.");
   };
   // The pipelines of a round that has timed out will return with its plan.
   const round::Round* shown = foremost(record);
@@ -400,14 +446,10 @@ std::string excuse_warning(const round::Record& record) {
     if (r->plan.opaque) return warning("This run");
     return warning((gated->direction == Direction::kUp ? "Migration " : "Reverting migration ") + gated->id.value);
   }
-  if (waiting.empty()) return {};
-  // An excuse for the pre-deploy stage lasts into the post-deploy stage.
   for (const PendingMigration& pending : pending_migrations(record)) {
     if (pending.step.stage != Stage::kPreDeploy) return warning("Migration " + pending.step.id.value);
   }
-  // A pre-deploy plan does not show whether its release has such a migration.
-  const auto is_pre_deploy = [](const round::Round* r) { return r->plan.stage == PlanStage::kPreDeploy; };
-  return std::ranges::any_of(waiting, is_pre_deploy) ? warning("A later post-deploy migration") : "";
+  return std::string(kExcuseScope) + ", which can break old code in a region that is skipped.";
 }
 
 std::string excuse_warning(const round::Record& record, const PartyName& party) {
@@ -416,8 +458,8 @@ std::string excuse_warning(const round::Record& record, const PartyName& party) 
     if (r.state != round::State::kGathering || !round::takes_ballots(r.plan)) continue;
     for (const Step& step : r.plan.steps) {
       if (!breaks_release(record, step, release)) continue;
-      return escape_controls(party.value + " is on " + abbreviated(release) + ", which cannot start once " +
-                             step.id.value + " is applied.");
+      return escape_controls(kExcuseScope + (". " + party.value) + " is on " + abbreviated(release) +
+                             ", which cannot start once " + step.id.value + " is applied.");
     }
   }
   return excuse_warning(record);

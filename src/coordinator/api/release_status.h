@@ -43,7 +43,7 @@ struct UnfinishedMigration {
 };
 
 struct ReleaseStatus {
-  std::vector<PendingMigration> pending;
+  std::vector<PendingMigration> pending;  // also those of a last round that failed, timed out or was aborted
   std::size_t pending_omitted = 0;
   std::vector<ReleaseName> rollback_to;  // earlier releases that can run on the current schema, newest first
   StepId rollback_until;                 // the pending migration that rules out the first of them; empty: none
@@ -61,7 +61,7 @@ bool lacks_pending(const round::Record& record, std::span<const PendingMigration
 // What a party without instances last deployed or ran. Empty if it has instances, or has never reported any.
 ReleaseName idle_release(const round::Record& record, const PartyName& party);
 
-// What continuing without any party can break, as a sentence; empty if no post-deploy migration waits or can follow.
+// What continuing without any party can break, now or later. Never empty.
 std::string excuse_warning(const round::Record& record);
 // The same for one party, which is more exact if its release is known.
 std::string excuse_warning(const round::Record& record, const PartyName& party);

@@ -225,22 +225,28 @@ engine::WaitId Service::get(const Caller& caller, const std::string& target, con
   return engine_.get_after(TargetName{target}, epoch, after, std::min(wait, kWaitMax), std::move(done));
 }
 
+engine::SubscriptionPtr Service::with_heartbeats(engine::SubscriptionPtr watch, Heartbeats::Sink sink) {
+  return sink ? heartbeats_.attach(std::move(watch), std::move(sink), engine_.health()) : std::move(watch);
+}
+
 Result<engine::SubscriptionPtr> Service::watch(const Caller& caller, const std::string& target,
-                                               const std::string& epoch, Revision after,
-                                               engine::Engine::OnUpdate sink) {
+                                               const std::string& epoch, Revision after, engine::Engine::OnUpdate sink,
+                                               Heartbeats::Sink on_heartbeat) {
   SYZYGY_TRY(authorise(caller, access::Call::kRead, target));
   SYZYGY_TRY(check_target(target));
-  return engine_.watch(TargetName{target}, epoch, after, std::move(sink));
+  auto watch = SYZYGY_TRY(engine_.watch(TargetName{target}, epoch, after, std::move(sink)));
+  return with_heartbeats(std::move(watch), std::move(on_heartbeat));
 }
 
 Result<engine::SubscriptionPtr> Service::watch_all(const Caller& caller, const std::string& prefix,
-                                                   engine::Engine::OnUpdate sink) {
+                                                   engine::Engine::OnUpdate sink, Heartbeats::Sink on_heartbeat) {
   SYZYGY_TRY(authorise(caller, access::Call::kRead));
   SYZYGY_TRY(check_prefix(prefix));
-  if (!caller.identity) return engine_.watch_all(prefix, std::move(sink));
-  return engine_.watch_all(prefix, [caller, sink = std::move(sink)](const engine::Update& update) {
+  auto if_visible = [caller, sink = std::move(sink)](const engine::Update& update) {
     if (sees(caller, update.state->record.target.value)) sink(update);
-  });
+  };
+  auto watch = SYZYGY_TRY(engine_.watch_all(prefix, std::move(if_visible)));
+  return with_heartbeats(std::move(watch), std::move(on_heartbeat));
 }
 
 Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, const std::string& prefix,

@@ -17,6 +17,7 @@
 #include "access/identity.h"
 #include "api/activity_keeper.h"
 #include "api/auditor.h"
+#include "api/heartbeats.h"
 #include "api/rate_limit.h"
 #include "api/validation.h"
 #include "engine/engine.h"
@@ -69,10 +70,14 @@ class Service {
   // With a wait of 0, returns the current state. Otherwise waits until the target has moved past (epoch, after).
   engine::WaitId get(const Caller& caller, const std::string& target, const std::string& epoch, Revision after,
                      Duration wait, Done<engine::TargetStatePtr> done);
+  // With `on_heartbeat`, a watch also receives the heartbeats.
   Result<engine::SubscriptionPtr> watch(const Caller& caller, const std::string& target, const std::string& epoch,
-                                        Revision after, engine::Engine::OnUpdate sink);
+                                        Revision after, engine::Engine::OnUpdate sink,
+                                        Heartbeats::Sink on_heartbeat = {});
   Result<engine::SubscriptionPtr> watch_all(const Caller& caller, const std::string& prefix,
-                                            engine::Engine::OnUpdate sink);
+                                            engine::Engine::OnUpdate sink, Heartbeats::Sink on_heartbeat = {});
+  // Call it once a second.
+  void send_heartbeats() { heartbeats_.send(engine_.health()); }
   // A limit of 0 means kPageSize. kPageSizeMax + 1 is allowed, to detect a next page; more means kPageSizeMax.
   Result<std::vector<engine::TargetStatePtr>> list(const Caller& caller, const std::string& prefix,
                                                    const std::string& after, std::size_t limit);
@@ -109,7 +114,10 @@ class Service {
   static constexpr std::size_t kRejectionsMax = 100;
   static constexpr std::size_t kRejectionsOfPartyMax = 5;
 
+  engine::SubscriptionPtr with_heartbeats(engine::SubscriptionPtr watch, Heartbeats::Sink sink);
+
   engine::Engine& engine_;
+  Heartbeats heartbeats_;
   RateLimit rejections_{kRejectionsMax, kRejectionsOfPartyMax};
   Auditor* auditor_;
   ActivityKeeper* keeper_;

@@ -312,6 +312,11 @@ Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix,
     state->at = state->record.now;
     states.push_back(std::move(state));
   }));
+  // The caller would take a short page for the last one.
+  if (states.size() < page.size()) {
+    return std::unexpected(refusal(ErrorCode::kUnavailable, "LIST_INTERRUPTED",
+                                   "the store lost a target while the list was being read; try again"));
+  }
   return states;
 }
 
@@ -343,6 +348,8 @@ Health EngineOfLanes::health() const {
   Health health;
   health.store = store_.describe();
   health.epoch = store_.epoch();
+  health.lineage = store_.lineage();
+  health.store_warning = store_.unsafe_setting();
   health.frozen_targets = counters_->frozen.load();
   health.resynchronising_targets = counters_->resynchronising.load();
   health.format = counters_->format.load();

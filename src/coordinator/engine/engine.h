@@ -39,6 +39,7 @@ struct TargetState {
   Instant at;  // the store's time at which it was committed
   bool frozen = false;
   Duration presence_lease{0};  // the record has only the end of each lease
+  bool gone = false;           // the store has no such record, so `record` is empty
 };
 using TargetStatePtr = std::shared_ptr<const TargetState>;
 
@@ -92,6 +93,8 @@ struct Health {
   std::string why;     // human-readable reason, if not ready
   std::string store;   // describe()
   std::string epoch;
+  std::string lineage;        // Store::lineage()
+  std::string store_warning;  // Store::unsafe_setting(); the engine keeps running
   std::size_t frozen_targets = 0;
   std::size_t resynchronising_targets = 0;     // among those in memory, which includes all with waiters
   std::size_t format = round::kRecordVersion;  // the highest that this daemon writes (store_format.h)
@@ -154,7 +157,7 @@ class Engine {
   virtual Result<SubscriptionPtr> watch(const TargetName& target, const std::string& epoch, Revision after,
                                         OnUpdate sink) = 0;
 
-  // Sends an update, without events, whenever a target under `prefix` changes.
+  // Sends an update, without events, whenever a target under `prefix` changes or the store loses it.
   virtual Result<SubscriptionPtr> watch_all(const std::string& prefix, OnUpdate sink) = 0;
 
   virtual Result<std::vector<TargetStatePtr>> list(std::string_view prefix, std::string_view after,

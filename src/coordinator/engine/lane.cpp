@@ -707,6 +707,7 @@ void Lane::poll() {
   if (!route_) return;
   if (poll_at_ && steady_now_ < *poll_at_) return;
   poll_at_ = steady_now_ + options_.poll;
+  seen_->begin_scan();
   std::string after;
   for (;;) {
     const Duration sent = time_.boot();
@@ -719,6 +720,9 @@ void Lane::poll() {
     if (page->size() < kScanPage) break;
     after = page->back().key;
   }
+  // An idle lane never asks the store, so only this tells it that its records were lost.
+  for (std::string& key : seen_->take_missing()) route_(Changed{std::move(key), std::nullopt});
+  store_.review_settings();
 }
 
 // ---- timers and memory ----

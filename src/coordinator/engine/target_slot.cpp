@@ -91,6 +91,7 @@ void TargetSlot::adopt(round::Record record) {
   state->record = std::move(record);
   state->at = lane_.now();
   state->frozen = frozen_;
+  state->gone = !version_ && !frozen_;
   state->presence_lease = lane_.options().rounds.presence_lease;
   state_ = std::move(state);
   count_resync(state_->record.resync.has_value());

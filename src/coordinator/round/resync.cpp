@@ -245,6 +245,15 @@ void adopt_idle_target(Draft& draft, const Command& command, const Snapshot& sna
   if (join != nullptr && !join->release.empty()) record.gate.unsure_until = draft.now + draft.settings.presence_lease;
 }
 
+// A target that was never claimed needs no resynchronisation, but it may have had a pause.
+void note_lost_settings(Draft& draft, const Memory& memory) {
+  Record& record = draft.record;
+  if (memory.epoch == record.epoch || is_former(record, memory.epoch) || record.annex.store_lost_at != Instant{})
+    return;
+  record.annex.store_lost_at = draft.now;
+  draft.note(EventKind::kGateSet).text = "the store was reset or restored, so the gate's settings may be lost";
+}
+
 // The round that holds the target or, failing that, the last one whose outcome was reported.
 const Round* round_to_remember(const Record& record) {
   if (const Round* held = holder(record)) return held;
@@ -283,6 +292,7 @@ void take_evidence(Draft& draft, const Command& command) {
     std::optional<Proof> proof = proof_in(record, evidence);
     if (!proof) {
       if (evidence.snapshot != nullptr) adopt_idle_target(draft, command, *evidence.snapshot);
+      if (evidence.witness == Evidence::Witness::kDaemon) note_lost_settings(draft, *evidence.memory);
       return;
     }
     begin_resync(draft, evidence.name, std::move(proof->why));

@@ -27,6 +27,7 @@ constexpr std::size_t kEpochDigits = 32;
 constexpr std::size_t kCommitBytesMax = 256UZ << 20;
 // How often to probe a server that rejects writes.
 constexpr Duration kLookAgain{500};
+constexpr Duration kReviewSettingsEvery{5'000};
 
 std::string sha1_of(std::string_view text) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
@@ -83,6 +84,16 @@ std::optional<Loaded> loaded_of(const redisReply& record) {
 std::optional<std::string> setting_of(const redisReply& reply) {
   if (reply.type != REDIS_REPLY_ARRAY || reply.elements != 2) return std::nullopt;
   return std::string(text_of(*reply.element[1]));
+}
+
+// The volatile-* policies evict only keys with a time to live, and ours have none.
+bool evicts_our_keys(std::string_view policy) { return policy.starts_with("allkeys-"); }
+
+std::string eviction_text(const std::string& where, std::string_view policy) {
+  return fmt::format(
+      "Redis at {} has maxmemory-policy {}, so it can evict active rounds when memory is low. Set "
+      "maxmemory-policy noeviction, use another Redis, or accept the risk with ?allow-eviction=true.",
+      where, ascii_excerpt(policy, 40));
 }
 
 std::vector<CommitResult> all_alike(std::size_t count, CommitOutcome outcome) {
@@ -150,15 +161,10 @@ Result<std::vector<StoreFinding>> RedisStore::check_server() {
     found.push_back({StoreFinding::Verdict::kWarning, std::move(about), std::move(text)});
   };
   good("version", fmt::format("Redis {}{}", ascii_excerpt(server.version, 40), server.cluster ? ", a cluster" : ""));
-  // The volatile-* policies evict only keys with a time to live, and ours have none.
-  if (policy.starts_with("allkeys-")) {
+  if (evicts_our_keys(policy)) {
     if (!url.allow_eviction) {
-      return failure(
-          ErrorCode::kFailedPrecondition, "STORE_EVICTS",
-          fmt::format("Redis at {} has maxmemory-policy {}, so it can evict active rounds when memory is low. Set "
-                      "maxmemory-policy noeviction, use another Redis, or accept the risk with ?allow-eviction=true.",
-                      where, ascii_excerpt(policy, 40)),
-          {{"server", where}, {"maxmemory-policy", policy}});
+      return failure(ErrorCode::kFailedPrecondition, "STORE_EVICTS", eviction_text(where, policy),
+                     {{"server", where}, {"maxmemory-policy", policy}});
     }
     warn(
         "eviction",
@@ -204,6 +210,28 @@ std::vector<std::string> RedisStore::warnings() const {
     if (finding.verdict != StoreFinding::Verdict::kGood) texts.push_back(finding.text);
   }
   return texts;
+}
+
+std::string RedisStore::unsafe_setting() const {
+  const std::lock_guard lock(settings_mutex_);
+  return unsafe_setting_;
+}
+
+// Reads INFO, because hosted services often disable CONFIG.
+void RedisStore::review_settings() {
+  if (route_->url().allow_eviction) return;
+  {
+    const std::lock_guard lock(settings_mutex_);
+    if (ServerClock::boot() < review_at_) return;
+    review_at_ = ServerClock::boot() + kReviewSettingsEvery;
+  }
+  const std::vector<RedisCommand> commands = {{"INFO", "memory"}};
+  const auto replies = route_->ask(commands, true);
+  if (!replies || is_error(*replies->front())) return;
+  const std::string policy = server_of_info(text_of(*replies->front())).eviction_policy;
+  std::string text = evicts_our_keys(policy) ? eviction_text(route_->where(), policy) : "";
+  const std::lock_guard lock(settings_mutex_);
+  unsafe_setting_ = std::move(text);
 }
 
 Result<std::vector<StoreFinding>> RedisStore::examine() {
@@ -427,7 +455,19 @@ Result<std::vector<std::optional<Loaded>>> RedisStore::load_all(std::span<const 
 
 Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
   std::vector<Listed> page;
-  if (limit == 0) return page;
+  // The index outlives an evicted record, and a short page would end the caller's list there.
+  for (std::string from(after); page.size() < limit;) {
+    const auto last = SYZYGY_TRY(scan_index(prefix, from, limit - page.size(), page));
+    if (!last) break;
+    from = *last;
+  }
+  return page;
+}
+
+// Reads up to `limit` keys of the index, and appends those whose records exist. Returns the last key that it has read;
+// nullopt if the index has no more.
+Result<std::optional<std::string>> RedisStore::scan_index(std::string_view prefix, std::string_view after,
+                                                          std::size_t limit, std::vector<Listed>& page) {
   const std::string lowest = after < prefix ? "[" + std::string(prefix) : "(" + std::string(after);
   const std::string highest = lex_end(prefix);
   const std::string count = std::to_string(std::min(limit, std::size_t{1} << 30));
@@ -443,7 +483,7 @@ Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::strin
   const redisReply& keys = *found->front();
   if (keys.type != REDIS_REPLY_ARRAY) return failed(foreign("index"));
   if (auto learned = learn(*(*found)[1], *(*found)[2], sent); !learned) return failed(std::move(learned.error()));
-  if (keys.elements == 0) return page;
+  if (keys.elements == 0) return std::nullopt;
 
   std::vector<std::string> records;
   records.reserve(keys.elements);
@@ -468,7 +508,8 @@ Result<std::vector<Listed>> RedisStore::scan(std::string_view prefix, std::strin
     if (!version) return failed(foreign(key));
     page.push_back({key, *std::move(version)});
   }
-  return page;
+  if (keys.elements < limit) return std::nullopt;
+  return std::string(text_of(*keys.element[keys.elements - 1]));
 }
 
 Result<std::vector<HistoryRow>> RedisStore::history(const std::string& key, std::uint64_t after, std::size_t limit) {

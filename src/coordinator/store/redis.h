@@ -45,6 +45,8 @@ class RedisStore final : public Store {
   [[nodiscard]] std::string refuses_writes() const override;
   [[nodiscard]] std::string describe() const override;
   [[nodiscard]] std::vector<std::string> warnings() const override;
+  [[nodiscard]] std::string unsafe_setting() const override;
+  void review_settings() override;
   [[nodiscard]] std::string lineage() const override;
   Result<std::vector<StoreFinding>> examine() override;
   Result<std::vector<std::string>> others() override;
@@ -58,6 +60,8 @@ class RedisStore final : public Store {
   Result<std::vector<StoreFinding>> check_server();
   Result<void> check_permissions();
   Result<Replies> read(std::span<const RedisCommand> commands);
+  Result<std::optional<std::string>> scan_index(std::string_view prefix, std::string_view after, std::size_t limit,
+                                                std::vector<Listed>& page);
   Result<void> learn_epoch(std::string_view value);
   Result<Instant> learn_time(const redisReply& seconds, const redisReply& micros, Duration sent);
   Result<Instant> learn(const redisReply& time, const redisReply& epoch, Duration sent);
@@ -85,6 +89,10 @@ class RedisStore final : public Store {
   mutable std::mutex refusal_mutex_;  // guards what follows
   std::string refusal_;               // the error of the last write, if it was rejected
   Duration look_at_{0};               // when to probe again, in ServerClock::boot() time
+
+  mutable std::mutex settings_mutex_;  // guards what follows
+  std::string unsafe_setting_;
+  Duration review_at_{0};  // in ServerClock::boot() time
 
   std::mutex hints_mutex_;
   std::unique_ptr<RedisHints> hints_;  // created by the first watch()

@@ -260,13 +260,15 @@ RedisRoute::Connected RedisRoute::greet(const RedisEndpoint& endpoint, RedisDead
   if (url_.database != 0 && text_of(*(*replies)[logins]).starts_with("NOPERM"))
     return std::unexpected(redis_error(text_of(*(*replies)[logins]), where));
   if (url_.database != 0 && is_error(*(*replies)[logins])) {
-    return std::unexpected(Error{
-        ErrorCode::kFailedPrecondition,
-        "STORE_NO_DATABASE",
-        fmt::format("Redis at {} has no database {}{}. Remove the number from --store, or use an existing database.",
-                    where, url_.database, server.cluster ? ": a cluster has only database 0" : ""),
-        {{"server", where}},
-        std::nullopt});
+    return std::unexpected(
+        Error{ErrorCode::kFailedPrecondition,
+              "STORE_NO_DATABASE",
+              fmt::format(
+                  "Redis at {} has no database {}{}. Remove the number from --store, or use an existing database.",
+                  where, url_.database,
+                  server.cluster ? ": a cluster has only database 0, unless Valkey's cluster-databases adds more" : ""),
+              {{"server", where}},
+              std::nullopt});
   }
   // In a cluster, a replica redirects to its master.
   if (!server.master && !server.cluster) return std::unexpected(redis_error("READONLY", where));
@@ -375,14 +377,27 @@ std::expected<std::vector<RedisReply>, RedisRoute::Failed> RedisRoute::ask_once_
   const auto login = current_login(url_.login);
   if (!login) return std::unexpected(Failed{.sent = false, .error = as_outage(login.error()).error()});
   std::vector<RedisCommand> asking = login_of(*login);
-  const std::size_t logins = asking.size();
+  const std::string database = std::to_string(url_.database);
+  if (url_.database != 0) asking.push_back({"SELECT", database});  // Valkey 9 has databases in a cluster too
+  // Sent on their own, because the commands must not run in database 0 if SELECT fails.
+  if (!asking.empty()) {
+    const auto greeted = (*connection)->ask(std::exchange(asking, {}), deadline);
+    if (!greeted) return std::unexpected(Failed{.sent = false, .error = greeted.error().error});
+    if (first_error(*greeted) != nullptr) {
+      return std::unexpected(
+          Failed{.sent = false,
+                 .error = unavailable(fmt::format("The store's hash slot is moving to Redis at {}, which refuses the "
+                                                  "store's login or database number. Configure all nodes alike.",
+                                                  to_string(there)))});
+    }
+  }
   for (const RedisCommand& command : commands) {
     asking.push_back({"ASKING"});
     asking.push_back(command);
   }
   auto replies = SYZYGY_TRY((*connection)->ask(asking, deadline));
   std::vector<RedisReply> answers;
-  for (std::size_t i = logins + 1; i < replies.size(); i += 2) answers.push_back(std::move(replies[i]));
+  for (std::size_t i = 1; i < replies.size(); i += 2) answers.push_back(std::move(replies[i]));
   return answers;
 }
 

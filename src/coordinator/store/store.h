@@ -146,6 +146,11 @@ class Store {
   // Warnings for the operator, a sentence or two each, logged when the daemon starts.
   [[nodiscard]] virtual std::vector<std::string> warnings() const { return {}; }
 
+  // A setting of the server that open() would now reject, and what to do; empty if there is none. Does not block.
+  [[nodiscard]] virtual std::string unsafe_setting() const { return {}; }
+  // Updates unsafe_setting(). Call it regularly; the backend limits how often it asks the server.
+  virtual void review_settings() {}
+
   // For logs and the status page, without secrets: "sqlite:/var/lib/syzygy".
   [[nodiscard]] virtual std::string describe() const = 0;
 

@@ -66,6 +66,14 @@ class Api:
     def set_gate(self, target: str, actor: str = "Bob", reason: str = "a test", **change: Any) -> None:
         self.post(f"/v1/targets/{target}/gate", {"request": new_request(), "actor": actor, "reason": reason, **change})
 
+    def run_alone(self, target: str, name: str, error: str = "") -> None:
+        """One region applies the step, which fails if there is an `error`."""
+        self.apply(target, self.join(target, "eu", [name], {"parties": 1}, request=new_request())).finish(name, error)
+
+    def metric(self, name: str) -> float:
+        with urllib.request.urlopen(urllib.request.Request(f"{self._url}/metrics", headers=self._headers), timeout=60) as response:
+            return next(float(line.split()[1]) for line in response.read().decode().splitlines() if line.startswith(f"{name} "))
+
     def apply(self, target: str, joined: Any) -> "Run":
         return Run(self, target, joined)
 
@@ -95,3 +103,11 @@ class Run:
 
     def report(self, result: str, **more: Any) -> None:
         self._api.post(f"{self._base}/report", {"request": self._request(), **self._common, "result": result, **more})
+
+    def finish(self, name: str, error: str = "") -> None:
+        """Claims, and reports a plan of this one step, which fails if there is an `error`."""
+        self.confirm()
+        if error:
+            self.report("RESULT_FAILED", failedStep=name, message=error, sessionEnded=True)
+        else:
+            self.report("RESULT_SUCCEEDED", stepsDone=1)

@@ -1,4 +1,5 @@
-"""One browser and one daemon for all tests of a class. With SYZYGY_SCREENSHOTS=DIR, each state that a test waits for is saved there."""
+"""One browser and one daemon for all tests of a class. With SYZYGY_SCREENSHOTS=DIR, each state that a test waits for is saved there, on a desktop
+and on a phone."""
 
 import os
 import re
@@ -8,6 +9,8 @@ from typing import Set
 from ..support.daemon import Daemon
 from .api import Api
 from .browser import Browser
+
+SCREENS = {"desktop": (1280, 900), "phone": (390, 844)}
 
 
 class DashboardCase(unittest.TestCase):
@@ -39,7 +42,11 @@ class DashboardCase(unittest.TestCase):
         if not folder:
             return
         page = re.sub(r"\d+", "", self.browser.text("main, dialog[open], .banner, #sign-in"))  # clocks keep running
-        page += str(self.browser.run("return innerWidth;"))
-        if page not in self._pages:
-            self._pages.add(page)
-            self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.{len(self._pages)}.png"))
+        if page in self._pages:
+            return
+        self._pages.add(page)
+        size = self.browser.run("return [innerWidth, innerHeight];")
+        for device, (width, height) in SCREENS.items():
+            self.browser.screen(width, height)
+            self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.{len(self._pages)}.{device}.png"))
+        self.browser.screen(*size)

@@ -163,15 +163,10 @@ class Dashboard(DashboardCase):
         )
 
     def test_pages_that_were_left_hold_no_connection(self) -> None:
-        # A browser opens six to one daemon; a page needs two.
+        # A browser opens six to one daemon; a page keeps one open.
         for _ in range(8):
             self.show("left")
-
-        def streams() -> bool:
-            with urllib.request.urlopen(f"{self.daemon.url}/metrics", timeout=60) as response:
-                return "\nsyzygy_http_streams 2\n" in response.read().decode()
-
-        wait_until("the daemon has heard who left", streams)
+        wait_until("the daemon has heard who left", lambda: self.api.metric("syzygy_http_streams") == 1)
 
     def test_says_when_the_connection_is_lost_and_comes_back(self) -> None:
         show = self.browser
@@ -184,7 +179,7 @@ class Dashboard(DashboardCase):
         show.run("window.loaded_once = true;")
         daemon.kill()
         show.wait_text("#connection", "Connection lost")
-        show.wait_text("#banner", "may be out of date")
+        show.wait_text("#banner", "This page is stale")
         self.assertIn("eu-west", show.text(".party"), "what was known stays")
         daemon.start()
         show.wait_text("#connection", "Live")

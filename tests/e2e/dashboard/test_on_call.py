@@ -342,7 +342,7 @@ class OnCall(DashboardCase):
         show.wait_text("#act [role=alert]", "has already ended")
         self.assertIn("409", show.complaints()[0], "the browser's own word about it")
 
-    def test_who_may_not_act_is_told_once_and_offered_it_no_more(self) -> None:
+    def test_an_action_that_a_proxy_refuses_can_be_tried_again(self) -> None:
         show = self.browser
         self.api.join("look-only", "eu-west", ["0001"], {"parties": 2})
         self.show("look-only")
@@ -357,21 +357,47 @@ class OnCall(DashboardCase):
         show.click('#act [type="submit"]')
         show.wait_text("#act [role=alert]", "You may look, and no more.")
         show.click('#act [data-do="close"]')
-        wait_until("nothing is offered", lambda: not show.all("[data-act]"))
-        self.assertIn("eu-west", show.text(".party"), "all else is there")
-        show.run("sessionStorage.clear();")
+        self.show("look-only")
+        show.wait_text('[data-act="sever"]', "Abort")
 
-    def test_a_daemon_that_cannot_write_is_not_called_live(self) -> None:
+    def test_a_blank_reason_is_not_sent(self) -> None:
+        self.api.join("blank", "eu-west", ["0001"], {"parties": 2})
+        self.show("blank")
+        self.browser.wait_text('[data-party="eu-west"]', "present")
+        self.act('[data-act="sever"]', "   ")
+        self.browser.click('#act [type="submit"]')
+        self.assertEqual(self.browser.run("return document.activeElement.matches('[name=reason]:invalid');"), True)
+        self.browser.type('#act [name="reason"]', "released by mistake")
+        self.browser.click('#act [type="submit"]')
+        self.browser.wait_text(".head .pill", "Aborted")
+        self.assertEqual(self.browser.run("return document.activeElement.id;"), "detail", "the button that had the focus is gone")
+
+    def test_a_fold_stays_as_the_reader_left_it(self) -> None:
         show = self.browser
-        self.show("many-000")
-        show.run(
-            """const whole = window.fetch;
-            window.fetch = (path, how) => path === 'readyz'
-              ? Promise.resolve(new Response('{"detail": "the disk is full"}', {status: 503})) : whole(path, how);
-            checkReady();"""
-        )
-        show.wait_text("#connection", "Not ready")
-        show.wait_text("#banner", "the disk is full")
+        self.api.join("folded", "eu-west", ["0001"], {"roster": ["ap-south", "eu-west", "us-east"]})
+        self.show("folded")
+        show.wait_text(".others", "Other commands")
+        show.click(".others summary")
+        self.api.set_gate("folded", pause=True)
+        show.wait_text(".cause", "Post-deploy migrations are paused")
+        self.assertIn("syzygy target excuse folded us-east", show.text(".others"))
+
+    def test_a_short_region_name_matches_only_whole_words(self) -> None:
+        self.api.run_alone("short-done", "0001")
+        self.api.join("short-waits", "eu", ["0001"], {"roster": ["ap", "eu"]})
+        self.show("short-done")
+        self.browser.type("#filter", "short- ap")
+        self.browser.wait_text("#count", "1 of ")
+        self.assertIn("short-waits", self.browser.text("#targets"))
+
+    def test_the_search_of_a_history_ends_with_its_target(self) -> None:
+        self.show("many-001")
+        self.browser.wait_text(".events", "eu joined")
+        self.browser.type("#past", "no such event")
+        self.browser.wait_text("#detail", "No loaded events match.")
+        self.browser.run("location.hash = '#/t/many-002';")
+        self.browser.wait_text("h1", "many-002")
+        self.browser.wait_text(".events", "eu joined")
 
     def test_the_history_is_filtered_and_each_round_has_a_link(self) -> None:
         show = self.browser

@@ -7,7 +7,8 @@ import urllib.error
 from ..support.daemon import Daemon
 from ..support.processes import SLOWNESS
 from ..support.redis import Redis
-from .api import Api
+from ..support.site import Site
+from .api import Api, step
 from .case import DashboardCase
 
 
@@ -18,13 +19,54 @@ class RareStates(DashboardCase):
 
     def test_no_targets(self) -> None:
         self.browser.open(self.enterContext(contextlib.closing(Daemon())).url)
-        self.browser.wait_text("#detail", "No targets yet")
+        self.addCleanup(self.browser.screen, 1280, 900)
+        for size in ((1280, 900), (390, 844)):
+            self.browser.screen(*size)
+            self.browser.wait_text("#detail", "No targets yet")
+            self.assertTrue(self.browser.run("return document.querySelector('.empty').checkVisibility();"), size)
 
     def test_a_timeout(self) -> None:
         self.api.join("late", "eu-west", ["0001"], {"roster": ["eu-west", "us-east"]}, timeout="1s")
         self.show("late", "Timed out: eu-west waited for us-east")
         self.assertIn("timed out", self.browser.text('[data-party="eu-west"]'))
         self.assertIn("was missing", self.browser.text('[data-party="us-east"]'))
+        self.assertEqual(self.browser.all("[data-pending]"), ["0001"])
+
+    def test_a_timeout_at_the_gate(self) -> None:
+        self.api.attend("gated", "eu-west", "v41")
+        drop = {"stage": "STAGE_POST_DEPLOY", "steps": [{**step("0002"), "stage": "STAGE_POST_DEPLOY"}]}
+        self.api.join("gated", "eu-west", [], {"parties": 1}, plan=drop, release="v42", timeout="1s")
+        self.show("gated", "Timed out: eu-west waited at the release gate, which holds 0002: 1 instance of v41 in eu-west is running.")
+
+    def test_a_hold_behind_old_code_and_a_pause(self) -> None:
+        self.api.attend("held", "eu-west", "v41")
+        self.api.vote("held", "eu-west", "v42", ["0002"], 1, hold="7200s")
+        self.show("held", "0002 also has a hold of 2 h")
+        self.api.set_gate("held", pause=True, reason="errors in checkout")
+        self.browser.wait_text("[data-pause]", "errors in checkout")
+        self.assertIn("0002 also has a hold of 2 h", self.browser.text(".cause"))
+
+    def test_a_rerun_after_a_failure(self) -> None:
+        redis = self.enterContext(contextlib.closing(Redis()))
+        daemon = self.enterContext(contextlib.closing(Daemon(store=redis.url)))
+        site = self.enterContext(contextlib.closing(Site(daemon, target="rerun")))
+        site.write(m0001_users="CREATE TABLE users (id int);")
+        self.assertEqual(site.together(), [0, 0, 0], site.said())
+        self.show("rerun", "Succeeded", daemon)
+        site.write(m0002_email="INSERT INTO missing VALUES (1);")
+        self.assertNotIn(0, site.together(), site.said())
+        self.browser.wait_text(".cause", "Fix the cause")
+
+        site.write(m0002_email="ALTER TABLE users ADD COLUMN email text;")
+        reruns = [site.start(*site.migrate("eu-west"), name="eu-west")]
+        self.browser.wait_text(".cause .sentence", "Waiting for ap-south, us-east.")
+        card = self.browser.text(".cause")
+        self.assertIn("eu-west is ready to apply a corrected 0002_email.", card)
+        self.assertNotRegex(card, "Fix the cause|without")
+        self.assertEqual(len(self.browser.all("[data-pending]")), 1)
+        reruns += [site.start(*site.migrate(region), name=region) for region in ("ap-south", "us-east")]
+        self.assertEqual([rerun.wait() for rerun in reruns], [0, 0, 0], site.said())
+        self.browser.wait_text("#needs", "No action required")
 
     def test_a_lost_applier(self) -> None:
         self.api.apply("lost", self.api.join("lost", "eu-west", ["0001"], {"parties": 1}, lease=f"{3 * SLOWNESS}s")).confirm()

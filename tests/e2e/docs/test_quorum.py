@@ -1,9 +1,11 @@
 """Runs docs/quorum.md in three regions, on PostgreSQL and with each shared store."""
 
+import re
 import unittest
 
 from ..support.manual import Block, ExampleTest, as_command, code_blocks, page, sections
 from ..support.postgres import Postgres
+from ..support.processes import free_port
 from ..support.redis import Redis
 
 FIRST_RELEASE = """\
@@ -45,8 +47,10 @@ class Quorum(ExampleTest):
         self.before_deployment = [phone, email, sh("export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"), added]
 
     def follow_with(self, store, *blocks):
-        start = [self.daemon, self.settings, sh(FUNCTIONS, FIRST_RELEASE)]
-        self.follow([*start, *blocks, sh("kill %1\n")], STORE_URL=store, DATABASE_URL=self.url)
+        ports = {port: str(free_port()) for port in ("7410", "7411", "7420", "7421")}
+        blocks = [self.daemon, self.settings, sh(FUNCTIONS, FIRST_RELEASE), *blocks, sh("kill %1 %2\n")]
+        moved = [Block(language, re.sub(r"(?<=127.0.0.1:)74\d\d", lambda port: ports[port[0]], text)) for language, text in blocks]
+        self.follow(moved, STORE_URL=store, DATABASE_URL=self.url)
 
     def columns(self):
         with self.postgres.connect(self.database) as connection:
@@ -54,7 +58,7 @@ class Quorum(ExampleTest):
 
     def test_the_drop_waits_for_the_last_region_and_the_last_old_instance(self):
         (sidecar,) = examples("Wait for old instances with the sidecar")
-        status, waiting = examples("Poll the status")
+        polls = examples("Poll the status")
         instances = f"""\
 for region in eu us ap; do
   mkdir $region && cd $region && cp ../syzygy.toml .
@@ -68,8 +72,7 @@ done
             sh(instances),
             *self.before_deployment,
             sh("kill $(cat eu/app.pid us/app.pid)\n", started_in("eu us", self.post_deploy), "until_status 'Waiting for ap[.]'\n"),
-            status,
-            waiting,
+            *polls,
             sh(started_in("ap", self.post_deploy), "until_status 'release gate'\nhas_email\nkill $(cat ap/app.pid)\nfinish\n"),
             self.dropped,
         )

@@ -90,5 +90,19 @@ TEST(SummaryStream, HoldsTheNewestOfEachTarget) {
   EXPECT_EQ(said(stream), "");
 }
 
+TEST(SummaryStream, AHeartbeatFollowsTheUpdatesAndKeepsARequestToReload) {
+  SummaryStream stream;
+  said(stream);
+  api::Heartbeat heartbeat{.health = {}, .reload = true};
+  heartbeat.health.ready = true;
+  stream.add_heartbeat(heartbeat);
+  heartbeat.reload = false;
+  stream.add_heartbeat(heartbeat);
+  stream.add(update(1));
+  EXPECT_TRUE(said(stream).starts_with("data: {\"target\":"));
+  EXPECT_EQ(said(stream), "data: {\"heartbeat\":{\"reload\":true}}\n\n");
+  EXPECT_EQ(said(stream), "");
+}
+
 }  // namespace
 }  // namespace syzygy::http

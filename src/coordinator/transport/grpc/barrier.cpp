@@ -44,7 +44,7 @@ class Barrier final : public v1::Barrier::CallbackService {
     return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
       auto command = wire::to_command(request);
       if (!command) return unary->fail(command.error());
-      if (command->wait > Duration{0}) unary->park();
+      if (command->wait > Duration{0}) unary->park(*call);
       const engine::WaitId wait = context_.service.barrier(
           caller_of(context_, *call), command->name, std::move(command->command), within_deadline(command->wait, *call),
           [unary, response, name = command->name](Result<engine::BarrierAnswer> answer) {

@@ -36,20 +36,21 @@ std::vector<std::string> names_of_peer(const grpc::CallbackServerContext& call) 
 
 }  // namespace
 
-api::Caller caller_of(const Context& context, const grpc::CallbackServerContext& call) {
-  api::Caller caller{.address = call.peer(), .authorised = !context.bearer.configured()};
-  if (caller.authorised) return caller;
-  const auto& metadata = call.client_metadata();
-  const auto [first, last] = metadata.equal_range("authorization");
-  std::optional<access::IdentityPtr> known;
+wire::Credential credential_of(const Context& context, const grpc::CallbackServerContext& call) {
+  wire::Credential credential;
+  const auto [first, last] = call.client_metadata().equal_range("authorization");
   if (first == last) {
-    if (context.bearer.knows_certificates()) known = context.bearer.who({}, names_of_peer(call));
+    if (context.bearer.knows_certificates()) credential.certificate = names_of_peer(call);
   } else if (std::next(first) == last) {  // two authorization headers would be ambiguous
-    known = context.bearer.who(std::string_view(first->second.data(), first->second.size()));
+    credential.authorization.assign(first->second.data(), first->second.size());
   }
-  caller.authorised = known.has_value();
-  if (known) caller.identity = *std::move(known);
-  return caller;
+  credential.identity = context.bearer.who(credential.authorization, credential.certificate);
+  return credential;
+}
+
+api::Caller caller_of(const Context& context, const grpc::CallbackServerContext& call) {
+  const std::optional<access::IdentityPtr> identity = credential_of(context, call).identity;
+  return {.address = call.peer(), .authorised = identity.has_value(), .identity = identity.value_or(nullptr)};
 }
 
 void say_version(grpc::CallbackServerContext& call) {

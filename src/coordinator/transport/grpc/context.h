@@ -25,7 +25,7 @@ struct Context {
   wire::Bearer bearer;
   wire::UpdateCache updates{wire::UpdateCache::Form::kBinary};
   OpenCalls open_calls;
-  Parking parking;
+  Parking parking{bearer};
   std::atomic<std::uint64_t> calls{0};
   std::atomic<std::uint64_t> streams{0};
   std::atomic<std::uint64_t> gaps{0};  // updates dropped for slow readers
@@ -37,6 +37,8 @@ struct Context {
 // The error returned once the server is stopping.
 Error shutting_down();
 
+// The call's bearer token or client certificate, and whom it identifies.
+wire::Credential credential_of(const Context& context, const grpc::CallbackServerContext& call);
 // The caller's address, and its identity from the bearer token or client certificate.
 api::Caller caller_of(const Context& context, const grpc::CallbackServerContext& call);
 

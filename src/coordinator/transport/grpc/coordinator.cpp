@@ -62,7 +62,7 @@ class Coordinator final : public Base {
     return UnaryCall::serve(context_, call, [&](const UnaryCall::Ptr& unary) {
       const auto wait = wire::to_duration(request->wait(), "wait");
       if (!wait) return unary->fail(wait.error());
-      if (*wait > Duration{0}) unary->park();
+      if (*wait > Duration{0}) unary->park(*call);
       const engine::WaitId parked = context_.service.get(
           caller_of(context_, *call), request->target(), request->epoch(), Revision(request->after_revision()),
           within_deadline(*wait, *call), [unary, response](Result<engine::TargetStatePtr> state) {

@@ -5,14 +5,16 @@
 
 namespace syzygy::transport {
 
-void Parking::add(const std::shared_ptr<Parked>& call) {
+void Parking::add(const std::shared_ptr<Parked>& call, const wire::Credential& credential) {
   std::optional<Error> closed;
   {
     const std::lock_guard lock(mutex_);
-    if (!closed_) calls_.emplace(call.get(), call);
+    if (!closed_) calls_.emplace(call.get(), Entry{call, credential});
     closed = closed_;
   }
-  if (closed) call->end(*closed);
+  if (closed) return call->end(*closed);
+  // The tokens may have been replaced just before the call was listed.
+  if (const auto valid = bearer_.recheck(credential); !valid) call->end(valid.error());
 }
 
 void Parking::remove(Parked* call) {
@@ -20,16 +22,30 @@ void Parking::remove(Parked* call) {
   calls_.erase(call);
 }
 
+// A copy, because a call that ends removes itself.
+std::vector<Parking::Entry> Parking::entries() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<Entry> all;
+  all.reserve(calls_.size());
+  for (const auto& [address, entry] : calls_) all.push_back(entry);
+  return all;
+}
+
+void Parking::recheck_access() {
+  for (const Entry& entry : entries()) {
+    const auto valid = bearer_.recheck(entry.credential);
+    if (const auto call = entry.call.lock(); call && !valid) call->end(valid.error());
+  }
+}
+
 void Parking::close(const Error& error) {
-  std::vector<std::shared_ptr<Parked>> parked;
   {
     const std::lock_guard lock(mutex_);
     closed_ = error;
-    for (const auto& [address, weak] : calls_) {
-      if (auto call = weak.lock()) parked.push_back(std::move(call));
-    }
   }
-  for (const auto& call : parked) call->end(error);
+  for (const Entry& entry : entries()) {
+    if (const auto call = entry.call.lock()) call->end(error);
+  }
 }
 
 std::size_t Parking::size() const {

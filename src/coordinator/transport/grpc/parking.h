@@ -1,4 +1,4 @@
-// parking.h - the registry of waiting calls, so that shutdown can tell each to retry elsewhere.
+// parking.h - the registry of waiting calls, so that shutdown or a revoked token can end them.
 //
 // Thread-safe. After close(), a new call is ended immediately.
 #pragma once
@@ -7,8 +7,10 @@
 #include <mutex>
 #include <optional>
 #include <unordered_map>
+#include <vector>
 
 #include "base/result.h"
+#include "transport/wire/bearer.h"
 
 namespace syzygy::transport {
 
@@ -23,14 +25,25 @@ class Parked {
 
 class Parking {
  public:
-  void add(const std::shared_ptr<Parked>& call);
+  explicit Parking(const wire::Bearer& bearer) : bearer_(bearer) {}
+
+  void add(const std::shared_ptr<Parked>& call, const wire::Credential& credential);
   void remove(Parked* call);
+  // Ends the calls whose credential was revoked or changed. Call it after the bearer's tokens were replaced.
+  void recheck_access();
   void close(const Error& error);
   [[nodiscard]] std::size_t size() const;
 
  private:
+  struct Entry {
+    std::weak_ptr<Parked> call;
+    wire::Credential credential;
+  };
+  std::vector<Entry> entries() const;
+
+  const wire::Bearer& bearer_;
   mutable std::mutex mutex_;
-  std::unordered_map<Parked*, std::weak_ptr<Parked>> calls_;
+  std::unordered_map<Parked*, Entry> calls_;
   std::optional<Error> closed_;
 };
 

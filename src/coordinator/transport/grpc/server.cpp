@@ -225,6 +225,7 @@ class Server final : public GrpcServer {
       }
     }
     if (context_.bearer.configured() && !token.empty()) context_.bearer.replace(token);
+    context_.parking.recheck_access();
     return {};
   }
 

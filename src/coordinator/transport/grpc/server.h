@@ -51,8 +51,9 @@ class GrpcServer {
   [[nodiscard]] virtual std::uint16_t port() const = 0;
   [[nodiscard]] virtual GrpcStats stats() const = 0;
 
-  // Replaces the certificate for new connections (within two seconds) and the tokens for new calls. Open ones are
-  // unaffected. It cannot enable or disable TLS or authentication. Error: TLS_INVALID, and nothing changes.
+  // Replaces the certificate for new connections (within two seconds) and the tokens. Ends the streams and waiting
+  // calls of callers whose access has changed. It cannot enable or disable TLS or authentication. Error: TLS_INVALID,
+  // and nothing changes.
   virtual Result<void> renew(const std::optional<Tls>& tls, const std::string& token) = 0;
 
   // Stops accepting, reports unhealthy, ends every stream and waiting call with UNAVAILABLE SHUTTING_DOWN, gives other

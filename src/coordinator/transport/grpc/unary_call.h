@@ -36,8 +36,10 @@ class UnaryCall final : public grpc::ServerUnaryReactor, public Parked, public s
   void reply(Write write);
   void fail(const Error& error);
 
-  // Registers a call that will wait, so that shutdown can end it.
-  void park() { context_.parking.add(shared_from_this()); }
+  // Registers a call that will wait, so that shutdown or a revoked token can end it.
+  void park(const grpc::CallbackServerContext& call) {
+    context_.parking.add(shared_from_this(), credential_of(context_, call));
+  }
   // Sets the engine wait to cancel if the call ends first.
   void waits_as(engine::WaitId wait);
   void end(const Error& error) override;

@@ -23,30 +23,32 @@ namespace {
 //
 // An engine thread puts an update and schedules a fan-out task, unless one is scheduled or a write is in flight. That
 // task, or the completion of the write, takes the next item and writes it. Finish() is called exactly once, and never
-// during a write.
+// during a write. A heartbeat is written only when the queue is empty.
 template <class Message, class Queue>
 class Stream final : public grpc::ServerWriteReactor<Message>,
                      public Parked,
                      public std::enable_shared_from_this<Stream<Message, Queue>> {
  public:
-  static std::shared_ptr<Stream> start(Context& context) {
+  static std::shared_ptr<Stream> start(Context& context, const grpc::CallbackServerContext& call) {
     std::shared_ptr<Stream> stream(new Stream(context));
     stream->self_ = stream;
     context.streams.fetch_add(1, std::memory_order_relaxed);
     (void)context.open_calls.enter();  // if it is closed, parking is too, and ends the stream
-    context.parking.add(stream);
+    context.parking.add(stream, credential_of(context, call));
     return stream;
   }
 
-  void put(const engine::Update& update) {
-    {
-      const std::lock_guard lock(mutex_);
-      if (ending_) return;
-      queue_.put(update, context_.gaps);
-      if (busy_) return;
-      busy_ = true;
-    }
-    context_.fanout.post(shard_, [self = this->shared_from_this()] { self->write_next(); });
+  // The sinks do not own the stream, because the stream owns their subscription.
+  engine::Engine::OnUpdate update_sink() {
+    return [weak = this->weak_from_this()](const engine::Update& update) {
+      if (const auto self = weak.lock()) self->put([&] { self->queue_.put(update, self->context_.gaps); });
+    };
+  }
+  api::Heartbeats::Sink heartbeat_sink(bool wanted) {
+    if (!wanted) return {};
+    return [weak = this->weak_from_this()](const api::Heartbeat& heartbeat) {
+      if (const auto self = weak.lock()) self->put([&] { api::supersede(self->heartbeat_, heartbeat); });
+    };
   }
 
   // Attaches the subscription, or ends the stream with its error.
@@ -84,9 +86,23 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
  private:
   explicit Stream(Context& context) : context_(context), shard_(context.fanout.next_shard()) {}
 
+  // Runs `enqueue` under the mutex, and schedules a write.
+  template <class Enqueue>
+  void put(const Enqueue& enqueue) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (ending_) return;
+      enqueue();
+      if (busy_) return;
+      busy_ = true;
+    }
+    context_.fanout.post(shard_, [self = this->shared_from_this()] { self->write_next(); });
+  }
+
   // REQUIRES: this caller holds `busy_`, and no write is in flight.
   void write_next() {
     std::optional<typename Queue::Item> item;
+    std::optional<api::Heartbeat> heartbeat;
     std::optional<grpc::Status> ending;
     {
       const std::lock_guard lock(mutex_);
@@ -94,16 +110,18 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
         ending = ending_;
       } else {
         item = queue_.take();
-        if (!item) {
+        if (!item) heartbeat = std::exchange(heartbeat_, std::nullopt);
+        if (!item && !heartbeat) {
           busy_ = false;
           message_ = {};
         }
       }
     }
     if (ending) return this->Finish(*ending);
-    if (!item) return;
+    if (!item && !heartbeat) return;
     try {
-      Queue::encode(context_, *item, &message_);
+      if (item) Queue::encode(context_, *item, &message_);
+      if (heartbeat) Queue::encode(*heartbeat, &message_);
     } catch (const std::exception& e) {
       return finish({grpc::StatusCode::INTERNAL, std::string("The state could not be written: ") + e.what() +
                                                      ". Report this as a bug, with the daemon's version and log."},
@@ -132,6 +150,7 @@ class Stream final : public grpc::ServerWriteReactor<Message>,
   const std::size_t shard_;
   std::mutex mutex_;
   Queue queue_;
+  std::optional<api::Heartbeat> heartbeat_;
   bool busy_ = false;                   // a write is scheduled or in flight, or the stream has finished
   std::optional<grpc::Status> ending_;  // set: no more updates
   engine::SubscriptionPtr subscription_;
@@ -161,6 +180,13 @@ struct TargetQueue {
     }
     *message = grpc::ByteBuffer(slices.data(), slices.size());
   }
+
+  static void encode(const api::Heartbeat& heartbeat, grpc::ByteBuffer* message) {
+    v1::WatchTargetResponse response;
+    *response.mutable_heartbeat() = wire::to_proto(heartbeat);
+    const grpc::Slice slice(response.SerializeAsString());
+    *message = grpc::ByteBuffer(&slice, 1);
+  }
 };
 
 // Keeps only the newest state of each target.
@@ -178,7 +204,13 @@ struct SummaryQueue {
   }
 
   static void encode(Context& /*context*/, const Item& item, v1::WatchTargetsResponse* message) {
+    message->Clear();
     *message->mutable_target() = wire::to_summary(*item);
+  }
+
+  static void encode(const api::Heartbeat& heartbeat, v1::WatchTargetsResponse* message) {
+    message->Clear();
+    *message->mutable_heartbeat() = wire::to_proto(heartbeat);
   }
 };
 
@@ -187,7 +219,7 @@ struct SummaryQueue {
 grpc::ServerWriteReactor<grpc::ByteBuffer>* watch_target(Context& context, grpc::CallbackServerContext* call,
                                                          const grpc::ByteBuffer& request) {
   say_version(*call);
-  const auto stream = Stream<grpc::ByteBuffer, TargetQueue>::start(context);
+  const auto stream = Stream<grpc::ByteBuffer, TargetQueue>::start(context, *call);
   v1::WatchTargetRequest asked;
   grpc::ByteBuffer bytes(request);
   if (!grpc::SerializationTraits<v1::WatchTargetRequest>::Deserialize(&bytes, &asked).ok()) {
@@ -198,26 +230,21 @@ grpc::ServerWriteReactor<grpc::ByteBuffer>* watch_target(Context& context, grpc:
                  {}});
     return stream.get();
   }
-  const std::weak_ptr weak = stream;  // the stream owns the subscription that owns the sink
   stream->feed(context.service.watch(caller_of(context, *call), asked.target(), asked.epoch(),
-                                     Revision(asked.revision()), [weak](const engine::Update& update) {
-                                       if (const auto alive = weak.lock()) alive->put(update);
-                                     }));
+                                     Revision(asked.revision()), stream->update_sink(),
+                                     stream->heartbeat_sink(asked.heartbeats())));
   return stream.get();
 }
 
 grpc::ServerWriteReactor<v1::WatchTargetsResponse>* watch_targets(Context& context, grpc::CallbackServerContext* call,
                                                                   const v1::WatchTargetsRequest& request) {
   say_version(*call);
-  const auto stream = Stream<v1::WatchTargetsResponse, SummaryQueue>::start(context);
+  const auto stream = Stream<v1::WatchTargetsResponse, SummaryQueue>::start(context, *call);
   // Tells the caller that the watch is active, since the first update may be hours away. gRPC sends it after this
   // function returns, by which time the subscription exists.
   stream->StartSendInitialMetadata();
-  const std::weak_ptr weak = stream;
-  stream->feed(
-      context.service.watch_all(caller_of(context, *call), request.prefix(), [weak](const engine::Update& update) {
-        if (const auto alive = weak.lock()) alive->put(update);
-      }));
+  stream->feed(context.service.watch_all(caller_of(context, *call), request.prefix(), stream->update_sink(),
+                                         stream->heartbeat_sink(request.heartbeats())));
   return stream.get();
 }
 

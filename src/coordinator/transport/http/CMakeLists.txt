@@ -3,7 +3,7 @@ set(FILES kOpenApi=${CMAKE_SOURCE_DIR}/docs/openapi.yaml
   kDashboard=${CMAKE_CURRENT_SOURCE_DIR}/dashboard/dashboard.html
   kDashboardStyle=${CMAKE_CURRENT_SOURCE_DIR}/dashboard/dashboard.css)
 # One script to load, of a file for each job, in this order.
-foreach(job dom words stream known attention list cause activity plans round releases history actions page)
+foreach(job dom words requests known link attention list cause activity plans round releases history actions page)
   list(APPEND FILES kDashboardScript=${CMAKE_CURRENT_SOURCE_DIR}/dashboard/${job}.js)
 endforeach()
 string(REGEX REPLACE "[A-Za-z]+=" "" EMBEDDED "${FILES}")

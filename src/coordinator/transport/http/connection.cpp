@@ -273,11 +273,12 @@ bool Connection::on_head() {
     write_response(response, std::nullopt, true);
     return false;
   }
-  auto known =
-      common.bearer.who(head.authorization, tls_ && head.authorization.empty() && common.bearer.knows_certificates()
-                                                ? tls_->peer_names()
-                                                : std::vector<std::string>());
-  if (!matched->route->open && !known && !is_small_report(*matched, head)) {
+  auto sender = std::make_unique<wire::Credential>();
+  sender->authorization = head.authorization;
+  if (tls_ && head.authorization.empty() && common.bearer.knows_certificates())
+    sender->certificate = tls_->peer_names();
+  sender->identity = common.bearer.who(sender->authorization, sender->certificate);
+  if (!matched->route->open && !sender->identity && !is_small_report(*matched, head)) {
     refuse(unauthenticated(head), head.has_body);
     return false;
   }
@@ -302,7 +303,7 @@ bool Connection::on_head() {
     if (closed_) return false;
   }
   match_ = std::make_unique<Match>(*std::move(matched));
-  sender_ = std::move(known);
+  sender_ = std::move(sender);
   return true;
 }
 
@@ -313,12 +314,13 @@ void Connection::dispatch() {
   request.idempotency_key = std::move(head.idempotency_key);
   request.last_event_id = std::move(head.last_event_id);
   request.body = std::move(parser_->body());
-  if (!sender_ && !request.match.route->open) request.refusal = unauthenticated(head);
+  const std::unique_ptr<wire::Credential> sender = std::move(sender_);
+  if (!sender->identity && !request.match.route->open) request.refusal = unauthenticated(head);
   boost::system::error_code error;
   const auto peer = socket_.remote_endpoint(error);
   if (!error) request.caller.address = peer_text(peer);
-  request.caller.authorised = sender_.has_value();  // not on a route that is open
-  request.caller.identity = std::exchange(sender_, std::nullopt).value_or(nullptr);
+  request.caller.authorised = sender->identity.has_value();  // not on a route that is open
+  request.caller.identity = sender->identity.value_or(nullptr);
   parser_.reset();
   match_.reset();
   down(loop_.common().counters.body_bytes, std::exchange(body_counted_, 0));
@@ -328,6 +330,7 @@ void Connection::dispatch() {
   active_->route = request.match.route;
   active_->head = request.match.head;
   if (request.caller.identity) active_->role = access::to_string(request.caller.identity->role);
+  active_->credential = std::move(*sender);
   active_->started = Clock::now();
   phase_ = Phase::kAnswering;
   loop_.set_deadline(*this, TimePoint::max());
@@ -392,6 +395,8 @@ void Connection::park(std::function<void()> give_up, Duration wait) {
     drain();
   } else if (peer_done_) {
     close();
+  } else {
+    recheck_access();  // the tokens may have changed since the request's header was read
   }
 }
 
@@ -400,6 +405,11 @@ Stream* Connection::stream() { return active_->stream.get(); }
 void Connection::stream(std::unique_ptr<Stream> stream, engine::SubscriptionPtr source) {
   if (loop_.draining()) {
     respond(respond_with(shutting_down()));
+    return;
+  }
+  // The tokens may have changed since the request's header was read.
+  if (const auto valid = loop_.common().bearer.recheck(active_->credential); !valid) {
+    respond(respond_with(to_problem(valid.error())));
     return;
   }
   loop_.common().counters.count(active_->route->operation, 200);
@@ -634,9 +644,23 @@ void Connection::drain() {
     refuse(shutting_down(), true);  // an incomplete request may never complete
   } else if (phase_ == Phase::kLingering) {
     deadline_in(kLingerDraining);
-  } else if (phase_ == Phase::kAnswering && active_->parked) {
+  } else {
+    end_wait(shutting_down());
+  }
+}
+
+void Connection::recheck_access() {
+  if (closed_ || !active_) return;
+  const auto self = shared_from_this();
+  if (const auto valid = loop_.common().bearer.recheck(active_->credential); !valid)
+    end_wait(to_problem(valid.error()));
+}
+
+// Ends a parked or streaming request. A stream has sent its status, so its client learns why when it reconnects.
+void Connection::end_wait(const Problem& problem) {
+  if (phase_ == Phase::kAnswering && active_->parked) {
     const auto give_up = std::move(active_->give_up);
-    respond(respond_with(shutting_down()));
+    respond(respond_with(problem));
     if (give_up) give_up();
   } else if (phase_ == Phase::kStreaming) {
     // The last chunk distinguishes a clean end from a broken connection.

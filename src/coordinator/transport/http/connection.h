@@ -37,6 +37,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // ---- for the loop ----
   void start();
   void drain();
+  // Ends a parked or streaming request whose credential was revoked or changed.
+  void recheck_access();
   void close();
   void on_deadline(TimePoint now);
   [[nodiscard]] std::uint64_t id() const { return id_; }
@@ -65,6 +67,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     bool parked = false;
     bool begun = false;     // the header and white space have been sent
     std::string_view role;  // the caller's role; empty: unrestricted
+    wire::Credential credential;
     TimePoint started;
     std::function<void()> give_up;
     std::unique_ptr<Stream> stream;
@@ -80,6 +83,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void dispatch();
   void refuse(const Problem& problem, bool close);
   void speak();
+  void end_wait(const Problem& problem);
   void write_rest(const Response& response, Operation operation);
   void write_response(const Response& response, std::optional<Operation> operation, bool head);
   void flush();
@@ -113,8 +117,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string input_;  // received, not read yet
   std::unique_ptr<TlsSession> tls_;
   std::unique_ptr<Parser> parser_;
-  std::unique_ptr<Match> match_;               // of the request whose body is being received
-  std::optional<access::IdentityPtr> sender_;  // its caller; nullopt: not authenticated
+  std::unique_ptr<Match> match_;              // of the request whose body is being received
+  std::unique_ptr<wire::Credential> sender_;  // its caller
   std::unique_ptr<Active> active_;
 };
 

@@ -69,6 +69,14 @@ Result<std::uint64_t> number_of(const Match& match, std::string_view key) {
   return *number;
 }
 
+Result<bool> flag_of(const Match& match, std::string_view key) {
+  const std::string text = match.parameter(key).value_or("false");
+  if (text == "true" || text == "false") return text == "true";
+  return std::unexpected(invalid(
+      "FLAG_INVALID", fmt::format("\"{}\" is not a valid value for {}. Use true or false.", ascii_excerpt(text), key),
+      std::string(key)));
+}
+
 Result<std::size_t> page_size_of(const Match& match) {
   const auto number = SYZYGY_TRY(number_of(match, "pageSize"));
   return wire::page_size(static_cast<std::uint32_t>(std::min<std::uint64_t>(number, api::kPageSizeMax)));
@@ -282,39 +290,47 @@ struct Handlers::Impl {
       }
       seen = *last;
     }
-    ticket.then([this, ticket, seen, name = request.match.name, caller = request.caller](Connection& connection) {
-      open(
-          connection, std::make_unique<TargetStream>(states, common.counters),
-          [&](const engine::Engine::OnUpdate& sink) {
-            return service.watch(caller, name, seen.epoch, seen.revision, sink);
-          },
-          ticket);
-    });
+    open(
+        request, ticket, [this] { return std::make_unique<TargetStream>(states, common.counters); },
+        [this, seen, name = request.match.name, caller = request.caller](auto on_update, auto on_heartbeat) {
+          return service.watch(caller, name, seen.epoch, seen.revision, std::move(on_update), std::move(on_heartbeat));
+        });
   }
 
   void watch_all(const Request& request, const Ticket& ticket) {
-    ticket.then([this, ticket, prefix = request.match.parameter("prefix").value_or(""),
-                 caller = request.caller](Connection& connection) {
-      open(
-          connection, std::make_unique<SummaryStream>(),
-          [&](const engine::Engine::OnUpdate& sink) { return service.watch_all(caller, prefix, sink); }, ticket);
-    });
+    open(
+        request, ticket, [] { return std::make_unique<SummaryStream>(); },
+        [this, prefix = request.match.parameter("prefix").value_or(""), caller = request.caller](auto on_update,
+                                                                                                 auto on_heartbeat) {
+          return service.watch_all(caller, prefix, std::move(on_update), std::move(on_heartbeat));
+        });
+  }
+
+  // A sink that passes what it receives to the ticket's stream, on the connection's thread.
+  template <class Item>
+  static std::function<void(const Item&)> feed(const Ticket& ticket, void (WatchStream::*add)(const Item&)) {
+    return [ticket, add](const Item& item) {
+      ticket.then([add, item](Connection& connection) {
+        if (auto* stream = static_cast<WatchStream*>(connection.stream())) {
+          (stream->*add)(item);
+          connection.pump();
+        }
+      });
+    };
   }
 
   // Subscribe first, so that a refusal is an error response instead of a stream. Updates that arrive before the stream
   // opens wait in the mailbox.
-  template <class S, class Subscribe>
-  void open(Connection& connection, std::unique_ptr<S> stream, const Subscribe& subscribe, const Ticket& ticket) {
-    auto subscription = subscribe([ticket](const engine::Update& update) {
-      ticket.then([update](Connection& c) {
-        if (auto* s = static_cast<S*>(c.stream())) {
-          s->add(update);
-          c.pump();
-        }
-      });
+  template <class MakeStream, class Subscribe>
+  static void open(const Request& request, const Ticket& ticket, MakeStream make_stream, Subscribe subscribe) {
+    const auto heartbeats = flag_of(request.match, "heartbeats");
+    if (!heartbeats) return ticket.respond(answer_error(heartbeats.error()));
+    ticket.then([ticket, make_stream, subscribe, heartbeats = *heartbeats](Connection& connection) {
+      auto subscription = subscribe(feed(ticket, &WatchStream::add),
+                                    heartbeats ? feed(ticket, &WatchStream::add_heartbeat) : api::Heartbeats::Sink());
+      if (!subscription) return connection.respond(answer_error(subscription.error()));
+      connection.stream(make_stream(), *std::move(subscription));
     });
-    if (!subscription) return connection.respond(answer_error(subscription.error()));
-    connection.stream(std::move(stream), *std::move(subscription));
   }
 
   void list(const Request& request, const Ticket& ticket) {
@@ -380,6 +396,8 @@ struct Handlers::Impl {
                        "resynchronising targets: {} (the store was restored or reset; see syzygy status)\n",
                        health.resynchronising_targets);
       }
+      if (!health.store_warning.empty())
+        fmt::format_to(std::back_inserter(text), "warning: {}\n", health.store_warning);
       return ticket.respond(respond_with(std::move(text), kText));
     }
     Problem problem{503,

@@ -50,14 +50,23 @@ void Loop::adopt(int descriptor, transport::Connections::Slot slot) {
   });
 }
 
+// Works on a copy, because a connection that closes removes itself.
+void Loop::for_each_connection(void (Connection::*act)()) {
+  std::vector<std::shared_ptr<Connection>> all;
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) all.push_back(connection);
+  for (const auto& connection : all) ((*connection).*act)();
+}
+
 void Loop::drain() {
   mailbox_->post([](Loop& loop) {
     loop.draining_ = true;
-    std::vector<std::shared_ptr<Connection>> all;
-    all.reserve(loop.connections_.size());
-    for (const auto& [id, connection] : loop.connections_) all.push_back(connection);
-    for (const auto& connection : all) connection->drain();
+    loop.for_each_connection(&Connection::drain);
   });
+}
+
+void Loop::recheck_access() {
+  mailbox_->post([](Loop& loop) { loop.for_each_connection(&Connection::recheck_access); });
 }
 
 void Loop::end() {

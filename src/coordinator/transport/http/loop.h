@@ -65,7 +65,8 @@ class Loop {
   void adopt(int descriptor, transport::Connections::Slot slot);  // any thread: a connection that was accepted
   // Thread-safe. Ends parked requests and streams, closes idle connections, and lets the others finish.
   void drain();
-  void end();  // any other thread: closes what is left and joins
+  void recheck_access();  // thread-safe; see Connection::recheck_access()
+  void end();             // any other thread: closes what is left and joins
 
   [[nodiscard]] boost::asio::io_context& context() { return io_; }
   [[nodiscard]] const std::shared_ptr<Mailbox>& mailbox() const { return mailbox_; }
@@ -83,6 +84,7 @@ class Loop {
 
  private:
   friend class Mailbox;
+  void for_each_connection(void (Connection::*act)());
   void deliver();
   void arm_timer();
   void on_timer();

@@ -128,6 +128,7 @@ class ServerImpl final : public Server {
       common_.tls->renew(*made);
     }
     if (common_.bearer.configured() && !token.empty()) common_.bearer.replace(token);
+    for (const auto& loop : loops_) loop->recheck_access();
     return {};
   }
 

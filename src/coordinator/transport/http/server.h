@@ -62,8 +62,9 @@ class Server {
 
   [[nodiscard]] virtual std::uint16_t port() const = 0;
 
-  // Replaces the certificate for new connections and the tokens for new requests. Open ones are unaffected. It cannot
-  // enable or disable TLS or authentication. Error: TLS_INVALID, and nothing changes. Thread-safe.
+  // Replaces the certificate for new connections and the tokens. Ends the streams and waiting requests of callers
+  // whose access has changed. It cannot enable or disable TLS or authentication. Error: TLS_INVALID, and nothing
+  // changes. Thread-safe.
   virtual Result<void> renew(const std::optional<Tls>& tls, const std::string& token) = 0;
 
   // Closes the listener, answers every parked request "503 SHUTTING_DOWN, try again" and ends every event stream, lets

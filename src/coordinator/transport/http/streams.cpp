@@ -27,6 +27,10 @@ Bytes event_end() {
   return kEnd;
 }
 
+Bytes event_without_id(const v1::WatchTargetsResponse& message) {
+  return std::make_shared<const std::string>(fmt::format("data: {}\n\n", wire::to_json(message)));
+}
+
 }  // namespace
 
 std::optional<Seen> parse_event_id(std::string_view id) {
@@ -47,16 +51,26 @@ Response StateCache::respond(const engine::TargetStatePtr& state) {
   return response;
 }
 
-void TargetStream::add(const engine::Update& update) {
-  if (backlog_.put(update) > 0) counters_.gaps.fetch_add(1, std::memory_order_relaxed);
-}
-
-bool TargetStream::next(std::vector<Bytes>& pieces) {
+bool WatchStream::next(std::vector<Bytes>& pieces) {
   if (!greeted_) {
     greeted_ = true;
     pieces.push_back(greeting());
     return true;
   }
+  if (next_update(pieces)) return true;
+  if (!heartbeat_) return false;
+  v1::WatchTargetsResponse message;  // in JSON, also a WatchTargetResponse
+  *message.mutable_heartbeat() = wire::to_proto(*heartbeat_);
+  heartbeat_.reset();
+  pieces = {event_without_id(message)};
+  return true;
+}
+
+void TargetStream::add(const engine::Update& update) {
+  if (backlog_.put(update) > 0) counters_.gaps.fetch_add(1, std::memory_order_relaxed);
+}
+
+bool TargetStream::next_update(std::vector<Bytes>& pieces) {
   const auto unsent = backlog_.take();
   if (!unsent) return false;
   pieces = cache_.encode(*unsent);
@@ -67,19 +81,14 @@ bool TargetStream::next(std::vector<Bytes>& pieces) {
 
 void SummaryStream::add(const engine::Update& update) { pending_[update.state->record.target.value] = update.state; }
 
-bool SummaryStream::next(std::vector<Bytes>& pieces) {
-  if (!greeted_) {
-    greeted_ = true;
-    pieces.push_back(greeting());
-    return true;
-  }
+bool SummaryStream::next_update(std::vector<Bytes>& pieces) {
   if (pending_.empty()) return false;
   const engine::TargetStatePtr state = std::move(pending_.begin()->second);
   pending_.erase(pending_.begin());
   v1::WatchTargetsResponse message;
   *message.mutable_target() = wire::to_summary(*state);
   // No ID, because this stream cannot be resumed; a client that reconnects lists the targets again.
-  pieces = {std::make_shared<const std::string>(fmt::format("data: {}\n\n", wire::to_json(message)))};
+  pieces = {event_without_id(message)};
   return true;
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/heartbeats.h"
 #include "engine/engine.h"
 #include "transport/http/counters.h"
 #include "transport/http/exchange.h"
@@ -38,27 +39,41 @@ class StateCache {
   wire::UpdateCache cache_{wire::UpdateCache::Form::kJson};
 };
 
-class TargetStream final : public Stream {
+// Sends a greeting, then the updates, and a heartbeat only when no update is waiting.
+class WatchStream : public Stream {
  public:
-  TargetStream(StateCache& cache, Counters& counters) : cache_(cache), counters_(counters) {}
-  void add(const engine::Update& update);
-  bool next(std::vector<Bytes>& pieces) override;
+  virtual void add(const engine::Update& update) = 0;
+  void add_heartbeat(const api::Heartbeat& heartbeat) { api::supersede(heartbeat_, heartbeat); }
+  bool next(std::vector<Bytes>& pieces) final;
 
  private:
+  virtual bool next_update(std::vector<Bytes>& pieces) = 0;
+
+  bool greeted_ = false;
+  std::optional<api::Heartbeat> heartbeat_;
+};
+
+class TargetStream final : public WatchStream {
+ public:
+  TargetStream(StateCache& cache, Counters& counters) : cache_(cache), counters_(counters) {}
+  void add(const engine::Update& update) override;
+
+ private:
+  bool next_update(std::vector<Bytes>& pieces) override;
+
   StateCache& cache_;
   Counters& counters_;
-  bool greeted_ = false;
   wire::Backlog backlog_;
 };
 
 // Holds at most the newest state of each target, however slow its reader is.
-class SummaryStream final : public Stream {
+class SummaryStream final : public WatchStream {
  public:
-  void add(const engine::Update& update);
-  bool next(std::vector<Bytes>& pieces) override;
+  void add(const engine::Update& update) override;
 
  private:
-  bool greeted_ = false;
+  bool next_update(std::vector<Bytes>& pieces) override;
+
   std::map<std::string, engine::TargetStatePtr> pending_;
 };
 

@@ -93,4 +93,21 @@ std::optional<access::IdentityPtr> Bearer::who(std::string_view authorization,
   return found;
 }
 
+Result<void> Bearer::recheck(const Credential& credential) const {
+  if (!credential.identity) return {};  // such a call is refused anyway
+  const std::optional<access::IdentityPtr> current = who(credential.authorization, credential.certificate);
+  if (!current) {
+    return failure(ErrorCode::kUnauthenticated, "TOKEN_REVOKED",
+                   "The token or certificate of this call has been revoked. Use a valid one.");
+  }
+  const access::IdentityPtr& before = *credential.identity;
+  const bool is_unchanged = before && *current ? *before == **current : before == *current;
+  if (is_unchanged) return {};
+  return std::unexpected(Error{ErrorCode::kUnavailable,
+                               "ACCESS_CHANGED",
+                               "The caller's role or targets have changed. Send the request again.",
+                               {},
+                               Duration{100}});
+}
+
 }  // namespace syzygy::wire

@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "api/alerts.h"
 #include "api/cause.h"
 #include "api/cause_text.h"
 #include "api/release_status.h"
@@ -443,6 +444,11 @@ v1::Target to_proto(const engine::TargetState& state) {
 v1::TargetSummary to_summary(const engine::TargetState& state) {
   v1::TargetSummary message;
   message.set_name(state.record.target.value);
+  if (state.gone) {
+    message.set_gone(true);
+    message.set_text("The daemon's store no longer has this target.");
+    return message;
+  }
   message.set_revision(state.record.revision.value);
   if (const round::Round* r = api::foremost(state.record)) {
     message.set_state(to_proto(r->state));
@@ -452,6 +458,8 @@ v1::TargetSummary to_summary(const engine::TargetState& state) {
   message.set_text(api::summary(state.record));
   write(api::cause_of(state.record, state.frozen), message.mutable_cause());
   message.set_archived(state.record.archived);
+  message.set_paused(state.record.gate.paused.has_value());
+  message.set_store_lost(api::has_lost_store(state.record));
   *message.mutable_changed_at() = to_proto(state.at);
   return message;
 }
@@ -462,6 +470,21 @@ void write_present(Instant now, const engine::Health& health, v1::ListTargetsRes
   response->set_store_format(static_cast<std::uint32_t>(health.format));
   response->set_newest_format(round::kRecordVersion);
   response->set_frozen_targets(static_cast<std::uint32_t>(health.frozen_targets));
+  response->set_store_warning(health.store_warning);
+}
+
+v1::Heartbeat to_proto(const api::Heartbeat& heartbeat) {
+  constexpr std::size_t kStoreAddressBytesMax = 500;
+  const engine::Health& health = heartbeat.health;
+  v1::Heartbeat message;
+  message.set_reload(heartbeat.reload);
+  if (!health.ready) message.set_not_ready(health.why);
+  message.set_store(api::clean_text(health.store, kStoreAddressBytesMax));
+  message.set_store_epoch(health.epoch);
+  message.set_store_warning(health.store_warning);
+  message.set_frozen_targets(static_cast<std::uint32_t>(health.frozen_targets));
+  message.set_resynchronising_targets(static_cast<std::uint32_t>(health.resynchronising_targets));
+  return message;
 }
 
 v1::Event to_proto(const round::Event& event) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "api/cause.h"
+#include "api/heartbeats.h"
 #include "base/result.h"
 #include "engine/engine.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -17,6 +18,7 @@ v1::Target to_proto(const engine::TargetState& state);
 v1::TargetSummary to_summary(const engine::TargetState& state);
 // Adds the current time and the daemon's readiness to a list response.
 void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response);
+v1::Heartbeat to_proto(const api::Heartbeat& heartbeat);
 v1::Event to_proto(const round::Event& event);
 v1::RoundState to_proto(round::State state);
 v1::Cause to_proto(const api::Cause& cause);

@@ -1,10 +1,10 @@
 // ---- actions: what an operator can do here, where the reason for it stands. Each is asked for with a reason, and kept under a name. ----
 
 const ACTOR_KEY = 'syzygy-actor';
-const DENIED_KEY = 'syzygy-may-only-look';
+const ACTION_MS = 15000;  // the daemon writes to its store three times
 
-// The daemon judges every request, and says which role asks. Whom a proxy refused once is not offered it again in this tab.
-const mayAct = () => !['viewer', 'reporter', 'party'].includes(role) && sessionStorage.getItem(DENIED_KEY) !== (sessionStorage.getItem(TOKEN_KEY) || '-');
+// The daemon judges every request, and says which role asks.
+const mayAct = () => !['viewer', 'reporter', 'party'].includes(role);
 
 const act = (what, words, details) => (mayAct() ? h('button', {type: 'button', class: 'act', 'data-do': 'act', 'data-act': what,
   ...Object.fromEntries(Object.entries(details || {}).map(([key, value]) => [`data-${key}`, value]))}, words) : null);
@@ -60,35 +60,35 @@ const ACTS = {
         .map(([value, text]) => h('option', {value, selected: value === '7200s'}, text)))),
     ],
     button: 'Excuse region',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party, reason: form.reason}, excuseFor: form.for, newName: true}),  // the daemon named it, nobody typed it
+    send: (d, form, common) => post(`${pathOf(d.target)}/set`, {...common(), excuse: {party: d.party, reason: form.reason}, excuseFor: form.for, newName: true}),  // the daemon named it, nobody typed it
   },
   await: {
     title: (d) => `Wait for ${d.party} again`,
     what: (d) => `${d.party} will be required again for the migrations of ${d.target}.`,
     fields: () => [],
     button: 'End excuse',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/set`, {...common(), excuse: {party: d.party}, excuseFor: '0s'}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/set`, {...common(), excuse: {party: d.party}, excuseFor: '0s'}),
   },
   gone: {
     title: (d) => `Confirm that the silent instances of ${d.party} have stopped`,
     what: () => 'These instances stopped reporting but may still be running. Check first: a post-deploy migration can break old code.',
     fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I have verified that they are not running')],
     button: 'Confirm',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmGone: d.party}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/gate`, {...common(), confirmGone: d.party}),
   },
   unreported: {
     title: (d) => `Confirm that the previous release of ${d.target} has stopped`,
     what: () => 'No earlier release has reported, so the daemon cannot see it. Check every region first: a post-deploy migration can break old code.',
     fields: () => [h('label', {class: 'check'}, h('input', {type: 'checkbox', name: 'looked', required: true}), 'I have verified that it is not running')],
     button: 'Confirm',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), confirmUnreported: true}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/gate`, {...common(), confirmUnreported: true}),
   },
   pause: {
     title: (d) => `Pause the post-deploy migrations of ${d.target}`,
     what: () => 'No post-deploy migration starts until you resume them, so a rollback stays possible. Votes and deployments are not affected.',
     fields: () => [],
     button: 'Pause',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), pause: true}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/gate`, {...common(), pause: true}),
   },
   resume: {
     title: (d) => `Resume the post-deploy migrations of ${d.target}`,
@@ -96,14 +96,14 @@ const ACTS = {
       'That includes a reverted migration that the deployed release still has.',
     fields: () => [],
     button: 'Resume',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), resume: true}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/gate`, {...common(), resume: true}),
   },
   endOverride: {
     title: (d) => `End the override of the release gate for ${d.target}`,
     what: () => 'Post-deploy migrations will wait again for the instances that they would break. A migration that has started continues.',
     fields: () => [],
     button: 'End override',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/gate`, {...common(), close: true}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/gate`, {...common(), close: true}),
   },
   sever: {
     title: (d) => `Abort the run of ${d.target}`,
@@ -111,7 +111,7 @@ const ACTS = {
       'A running migration is asked to stop; committed migrations are not rolled back.',
     fields: () => [],
     button: 'Abort',
-    send: (d, form, common) => post(`v1/targets/${encodeURIComponent(d.target)}/sever`, {...common(), ...(d.round ? {roundId: d.round} : {})}),
+    send: (d, form, common) => post(`${pathOf(d.target)}/sever`, {...common(), ...(d.round ? {roundId: d.round} : {})}),
   },
   resolve: {
     title: (d) => `Record the outcome for ${d.target}`,
@@ -124,25 +124,19 @@ const ACTS = {
     ],
     button: 'Record outcome',
     send: async (d, form, common) => {
-      const path = `v1/targets/${encodeURIComponent(d.target)}/resolve`;
+      const path = `${pathOf(d.target)}/resolve`;
       const begun = await post(path, {...common(), roundId: d.round, revision: d.revision, phase: 'PHASE_BEGIN'});
       return post(path, {...common(), roundId: d.round, phase: 'PHASE_FINISH', token: begun.token, verdict: form.as, attestStopped: form.gone === 'on'});
     },
   },
 };
 
-class Denied extends Refused {}
-
-async function post(path, body) {
-  const response = await fetch(path, {method: 'POST', headers: {...headers(), 'Content-Type': 'application/json'}, body: JSON.stringify(body)});
-  const answer = await response.json().catch(() => ({}));
-  if (response.ok) return answer;
-  const detail = answer.detail || `The daemon returned HTTP ${response.status}.`;
-  throw response.status === 403 || response.status === 401 ? new Denied(detail) : new Refused(detail);
-}
+const post = (path, body) => ask(path, {body, timeout: ACTION_MS});
 
 // crypto.randomUUID() is only there over HTTPS and on this machine.
 const random = () => [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+
+const NOT_BLANK = {required: true, pattern: '.*\\S.*', title: 'Enter more than spaces.'};
 
 function openAct(details) {
   const dialog = by('act');
@@ -156,8 +150,8 @@ function openAct(details) {
     h('h2', {id: 'act-title'}, how.title(d)),
     h('p', null, how.what(d)),
     how.fields(d),
-    h('label', null, 'Reason', h('input', {name: 'reason', required: true, maxlength: '500', autocomplete: 'off', placeholder: 'Recorded in the history'})),
-    h('label', null, 'Your name', h('input', {name: 'actor', required: true, maxlength: '100', autocomplete: 'name'})),
+    h('label', null, 'Reason', h('input', {name: 'reason', ...NOT_BLANK, maxlength: '500', autocomplete: 'off', placeholder: 'Recorded in the history'})),
+    h('label', null, 'Your name', h('input', {name: 'actor', ...NOT_BLANK, maxlength: '100', autocomplete: 'name'})),
     said,
     h('p', {class: 'actions'}, submit, h('button', {type: 'button', class: 'plain', 'data-do': 'close'}, 'Cancel')));
   form.elements.actor.value = localStorage.getItem(ACTOR_KEY) || '';
@@ -169,11 +163,11 @@ function openAct(details) {
     try {
       await how.send(d, values, () => ({request: {incarnation, sequence: String(++sequence)}, actor: values.actor, reason: values.reason}));
       dialog.close();
+      detailsDue.ring();
       by('announce').textContent = `Done: ${how.title(d)}`;
     } catch (error) {
-      if (error instanceof Denied) sessionStorage.setItem(DENIED_KEY, sessionStorage.getItem(TOKEN_KEY) || '-');
-      said.textContent = error instanceof Refused ? error.message
-        : 'The daemon did not respond, so the outcome is unknown. Check the history before you try again.';
+      if (error instanceof Unauthorised) return signOut(error.message);
+      said.textContent = error instanceof Refused ? error.message : `${error.message} The outcome is unknown, so check the history before you try again.`;
       said.hidden = false;
       draw();
     } finally {

@@ -30,23 +30,26 @@ function haystack(summary) {
   let text = haystacks.get(summary);
   if (text === undefined) {
     const cause = causeOf(summary);
-    text = [summary.name, badge(summary).text, ATTENTION[attentionOf(summary)].title, summary.text, cause.text, cause.step,
+    text = [summary.name, badge(summary).text, ATTENTION[attentionOf(summary)].title, summary.paused ? 'paused' : '', summary.text, cause.text, cause.step,
       ...(cause.here || []), ...(cause.missing || []), ...(cause.counts || [])].join('\n').toLowerCase();
     haystacks.set(summary, text);
   }
   return text;
 }
 
-// All words, anywhere: "failed 0042", "waiting ap-south".
-function matches(text, wanted) {
-  return wanted.toLowerCase().split(/\s+/).every((word) => text.includes(word));
+const SHORT_WORD = /^[a-z]{1,3}$/;
+
+// All words, anywhere: "failed 0042", "waiting ap-south". Outside `name`, a short word such as the region "ap" must be whole.
+function matches(text, wanted, name = '') {
+  const has = (word) => (SHORT_WORD.test(word) ? name.toLowerCase().includes(word) || new RegExp(`(^|[^a-z])${word}([^a-z]|$)`).test(text) : text.includes(word));
+  return wanted.toLowerCase().split(/\s+/).every(has);
 }
 
 // Attention -> summaries. Indeterminate targets come first, then the longest waits. Running and idle targets are sorted
 // by name.
 function grouped(wanted) {
   const groups = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, []]));
-  for (const summary of listedTargets()) if (matches(haystack(summary), wanted)) groups[attentionOf(summary)].push(summary);
+  for (const summary of listedTargets()) if (matches(haystack(summary), wanted, summary.name)) groups[attentionOf(summary)].push(summary);
   const since = (summary) => Date.parse(causeOf(summary).since || summary.changedAt || 0);
   const name = (a, b) => (a.name < b.name ? -1 : 1);
   const blocked = (summary) => Number(state(summary.state).key === 'INDETERMINATE');

@@ -54,7 +54,7 @@ function nextStep(target, cause, round) {
   return [
     button ? h('p', {class: 'does next'}, step[0].does, ':') : nextCommands({next: step}),
     actionsFor(target, cause, round, button),
-    others.length ? h('details', {class: 'others', 'data-key': 'commands', open: known.open.has('commands')},
+    others.length ? h('details', {class: 'others', 'data-key': 'commands'},
       h('summary', null, button ? 'Commands' : 'Other commands'), nextCommands({next: others})) : null,
   ];
 }
@@ -63,8 +63,8 @@ function explanation({headline, reasons = []}, text) {
   return [h('p', {class: 'sentence'}, headline || text), reasons.length ? h('ul', {class: 'reasons'}, reasons.map((reason) => h('li', null, reason))) : null];
 }
 
-// A short headline, then the error, what it has left behind, and its hint.
-function failure(round) {
+// A short headline, then the error, what it has left behind, its hint, and the rest of the daemon's explanation.
+function failure(round, {reasons = []}) {
   const {failedStep, applierParty, message = ''} = round.outcome;
   const [error, ...advice] = message.split('\n');
   const isFile = failedStep && /^[\w.-]+$/.test(failedStep) && /\.sql(:\d+)?: /.test(error);
@@ -72,7 +72,7 @@ function failure(round) {
     h('p', {class: 'sentence'}, failedStep ? `Migration ${nameOfStep(round, failedStep)}` : 'The run', ' failed', applierParty ? ` in ${applierParty}.` : '.'),
     error ? h('code', {class: 'error'}, error) : null,
     advice.map((line) => h('p', {class: 'advice'}, line.startsWith('hint: ') ? [h('b', null, 'Hint: '), line.slice('hint: '.length)] : line)),
-    h('p', {class: 'advice'}, 'Fix the cause, and run the pipeline again.'),
+    reasons.map((reason) => h('p', {class: 'advice'}, reason)),
     isFile ? nextCommands({next: [{does: 'If the migration is wrong, edit it on a branch, and run', command: `syzygy withdraw ${failedStep} --corrected --reason "..."`}]}) : null,
   ];
 }
@@ -80,6 +80,13 @@ function failure(round) {
 // The end of a hold is what the reader has come for, so it precedes the explanation.
 function holdEnd({nextAttemptAt: end}) {
   return h('p', {class: 'clocks lead'}, 'The hold ends at ', clock(end), `, in ${span(Date.parse(end) - now())}`);
+}
+
+// A pause outlasts the runs, so it is shown whatever they do.
+function pauseNote({paused}, {label}) {
+  if (!paused) return null;
+  return h('p', {class: 'pause', 'data-pause': true}, label === 'Paused' ? 'Paused' : h('b', null, 'Post-deploy migrations are paused'),
+    ` by ${paused.actor} since `, clock(paused.at), `: ${paused.reason}`);
 }
 
 function causeSection(target) {
@@ -96,7 +103,8 @@ function causeSection(target) {
   const times = clocks(cause, round);
   return h('section', {class: 'cause', 'data-tone': tone, 'data-attention': attention, 'data-key': 'cause', 'aria-label': 'Status and next steps'},
     isOnHold(cause, round) ? holdEnd(cause) : null,
-    failed ? failure(round) : explanation(cause, text),
+    failed ? failure(round, cause) : explanation(cause, text),
+    pauseNote(target, cause),
     counts.length ? h('ul', {class: 'counts'}, counts.map((count) => h('li', null, count))) : null,
     times.length ? h('ul', {class: 'clocks'}, times) : null,
     nextStep(target, cause, round || {}));

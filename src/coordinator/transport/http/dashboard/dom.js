@@ -1,6 +1,6 @@
-// The dashboard's script is these files one after the other, in one scope and in the order of CMakeLists.txt: dom, words, stream,
-// known, attention, list, cause, activity, plans, round, releases, history, actions, page. Every text that came from outside becomes a text node, never
-// markup: names of parties are whatever somebody called them.
+// The dashboard's script is these files one after the other, in one scope and in the order of CMakeLists.txt: dom, words, requests,
+// known, link, attention, list, cause, activity, plans, round, releases, history, actions, page. Every text that came from outside becomes a text node,
+// never markup: names of parties are whatever somebody called them.
 'use strict';
 
 // h('p', {class: 'quiet'}, 'text', node, ...): strings become text nodes; null, false and undefined nothing.
@@ -31,6 +31,7 @@ function morph(old, fresh) {
     old.data = fresh.data;
     return;
   }
+  if (old.nodeName === 'DETAILS') fresh.open = old.open;  // only the reader opens or closes a fold
   for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const name of fresh.getAttributeNames()) {
     if (old.getAttribute(name) !== fresh.getAttribute(name)) old.setAttribute(name, fresh.getAttribute(name));

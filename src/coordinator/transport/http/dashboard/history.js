@@ -10,7 +10,8 @@ const KINDS = {
   operators: ['Operators', (e, kind) => Boolean(e.actor) || ['PIN_SET', 'EXCUSED', 'EXCUSE_ENDED', 'ACKNOWLEDGED'].includes(kind)],
   steps: ['Progress', (e, kind) => kind === 'STEP_PROGRESS'],
 };
-const past = {kind: 'all', text: '', shown: EVENTS_SHOWN, rounds: ROUNDS_SHOWN};  // how somebody looks at it
+const UNFILTERED = {kind: 'all', text: '', shown: EVENTS_SHOWN, rounds: ROUNDS_SHOWN};
+const past = {...UNFILTERED};  // how the reader looks at the chosen target's history
 
 function eventText(event) {
   const kind = short(event.kind, 'EVENT_KIND_');
@@ -39,6 +40,8 @@ function pastRounds() {
     const round = rounds.get(event.roundId) || {id: event.roundId, at: event.at, state: 'ROUND_STATE_GATHERING', moved: false, parties: new Set()};
     const kind = short(event.kind, 'EVENT_KIND_');
     if (kind === 'ROUND_MOVED' && !round.moved) Object.assign(round, {moved: true, state: event.stateTo, text: reasonOf(event), at: event.at});
+    // The last region that was chosen may only have found the outcome in the database, so prefer the last that applied.
+    if (kind === 'ROUND_MOVED' && event.stateTo === 'ROUND_STATE_APPLYING' && !round.hasApplied) Object.assign(round, {hasApplied: true, applier: ''});
     if (kind === 'APPLIER_GRANTED' && !round.applier) round.applier = event.party;
     if (kind === 'PARTY_JOINED') round.parties.add(event.party);
     rounds.set(event.roundId, round);
@@ -82,6 +85,6 @@ function historyCard(target) {
         {type: 'button', class: 'plain', 'data-do': 'kind', 'data-kind': key, 'aria-pressed': String(key === past.kind)}, title)),
       h('input', {type: 'search', id: 'past', placeholder: 'Region, migration or word', 'aria-label': 'Search the history', autocomplete: 'off', spellcheck: 'false'})),
     lines.length ? h('ol', {class: 'events'}, lines)
-      : h('p', {class: 'quiet nothing'}, known.events.length ? 'No loaded events match.' : 'No events yet.'),
+      : h('p', {class: 'quiet nothing'}, known.events.length ? 'No loaded events match.' : known.eventsUpTo === null ? 'Loading…' : 'No events yet.'),
     found.length > past.shown || known.more ? h('button', {type: 'button', class: 'plain', 'data-do': 'earlier'}, 'Earlier') : null);
 }

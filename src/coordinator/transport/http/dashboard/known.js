@@ -2,35 +2,40 @@
 
 const PAGE = 200;         // events that are asked for at once
 const PAGES_BACK = 10;    // at most, to find the round that a link names
-const ACTIVITY_MS = 2000;  // between requests for tenants, backfills and holds, which have no stream
-const CLOCKS_MS = 5000;   // a renewed lease alone is no news, so the stream does not tell it
-const OVERDUE_MS = 60000;  // nor that a wait has lasted too long
-const INSTANCE_PAGES = 5;  // of 1,000, in which to look for those that block
+const LIST_PAGE_MS = 30000;  // the timeout of a page of 1,000 targets; the page is marked as stale long before
+const INSTANCES_MS = 5000;   // between reads of the instances that block
+const INSTANCE_PAGES = 5;    // of 1,000, in which to look for those
+
+// What is known of the chosen target.
+const unread = () => ({
+  target: null,        // its state
+  isRead: false,       // the daemon has answered, although it may not have the target
+  problem: '',         // why the daemon refuses to show it, or its history
+  instances: [],       // those of its instances that block a migration, or that one has broken
+  instancesAt: 0,      // when they were read
+  events: [],          // newest first
+  eventsUpTo: null,    // the revision up to which they were read; null: none were
+  more: false,         // there are earlier ones
+});
 
 const known = {
-  targets: new Map(),  // name -> summary, as it is listed (withActivity)
+  targets: new Map(),    // name -> summary, as it is listed (withActivity)
   summaries: new Map(),  // name -> summary, as the daemon sent it
+  changes: null,         // name -> the last summary from the stream, while a list is being read
   activity: new Map(),   // name -> tenants, backfills and holds
-  listed: false,       // all of them have been told once
-  archived: false,     // the list includes archived targets
+  listed: false,         // all of them have been read once
+  archived: false,       // the list includes archived targets
   barriers: [],
-  chosen: null,        // a target's name
-  round: null,         // the id of one round of it: a link to that
-  target: null,        // its state
-  instances: [],       // those of its instances that block a migration, or that one has broken
-  problem: '',         // why it cannot be shown
-  events: [],          // newest first
-  more: false,         // there are earlier ones
-  open: new Set(),     // what somebody has unfolded
+  chosen: null,          // a target's name
+  round: null,           // the id of one round of it: a link to that
+  ...unread(),
 };
-const links = {all: 'connecting', one: 'idle'};
-let all = null;
-let one = null;
 
-function merge(summary) {
-  const before = known.summaries.get(summary.name);
-  if (!before || Number(before.revision || 0) <= Number(summary.revision || 0)) known.summaries.set(summary.name, summary);
-  relist(summary.name);
+const pathOf = (target) => `v1/targets/${encodeURIComponent(target)}`;
+
+function forgetEverything() {
+  follow(null);
+  Object.assign(known, {targets: new Map(), summaries: new Map(), activity: new Map(), barriers: [], listed: false});
 }
 
 function relist(name) {
@@ -39,42 +44,48 @@ function relist(name) {
   else known.targets.delete(name);
 }
 
-// The items under `key` in all pages of a list.
-async function loadAll(path, key, signal) {
-  const found = [];
-  let page = '';
-  do {
-    const answer = await (await ask(`${path}?pageSize=1000&pageToken=${encodeURIComponent(page)}`, signal)).json();
-    found.push(...(answer[key] || []));
-    page = answer.nextPageToken || '';
-  } while (page);
-  return found;
+// Revisions are never compared, because they begin again in a new store. The stream's last word is the newest.
+function learnChange(summary) {
+  if (known.changes) known.changes.set(summary.name, summary);
+  if (summary.gone) known.summaries.delete(summary.name);
+  else known.summaries.set(summary.name, summary);
+  relist(summary.name);
+  if (!known.chosen || summary.name === known.chosen) detailsDue.ring();
 }
 
+// Replaces all summaries. Returns what the list says of the daemon, in the fields of a heartbeat.
 async function loadTargets(signal) {
-  const [summaries] = await Promise.all([loadAll('v1/targets', 'targets', signal), loadActivity()]);
-  summaries.forEach(merge);
-  known.listed = true;
-  if (!known.chosen) follow(address().target || first());
-  draw();
-}
-
-// Plain barriers have no stream, so they are polled.
-async function loadBarriers() {
+  const changes = new Map();
+  known.changes = changes;
   try {
-    known.barriers = await loadAll('v1/barriers', 'barriers');
-  } catch { /* the stream reports a lost connection */ }
-  draw();
+    const {targets, ...health} = await askAll('v1/targets', 'targets', {signal, timeout: LIST_PAGE_MS});
+    const before = [...known.targets.keys()];
+    known.summaries = new Map(targets.map((summary) => [summary.name, summary]));
+    [...before, ...known.summaries.keys()].forEach(relist);
+    [...changes.values()].forEach(learnChange);  // the list may be older than these
+    return health;
+  } finally {
+    if (known.changes === changes) known.changes = null;
+  }
 }
 
-async function loadActivity() {
-  const targets = await loadAll('v1/activity', 'targets').catch(() => null);  // the stream reports a lost connection
-  if (!targets) return;
+async function loadBarriers(signal) {
+  known.barriers = (await askAll('v1/barriers', 'barriers', {signal})).barriers;
+}
+
+async function loadActivity(signal) {
+  const {targets} = await askAll('v1/activity', 'targets', {signal});
   const before = [...known.activity.keys()];
   known.activity = new Map(targets.map((of) => [of.target, of]));
   [...before, ...known.activity.keys()].forEach(relist);
-  if (known.listed && !known.chosen) follow(first());
-  draw();
+}
+
+// Everything that has no stream, and the chosen target. REQUIRES: the targets are listed.
+async function loadDetails(signal) {
+  await loadActivity(signal);
+  known.listed = true;
+  if (!known.chosen) go();
+  if (known.chosen) await loadChosen(known.chosen, signal);
 }
 
 // ---- the address: #/t/TARGET, or #/t/TARGET/r/ROUND ----
@@ -103,47 +114,61 @@ function go() {
     if (view === 'target' && document.activeElement.offsetParent === null) by('detail').focus({preventScroll: true});  // its line is gone
   }
   known.round = round || null;
-  follow(target || first());
+  if (link.state !== 'signed out') follow(target || (known.listed ? first() : null));
   if (round) findRound();
   draw();
 }
 
-// Watches this target from now on, and no other.
+// Shows this target from now on, and no other.
 function follow(name) {
   if (name === known.chosen) return;
-  Object.assign(known, {chosen: name, target: null, instances: [], problem: '', events: [], more: false});
-  if (one) one.stop();
-  one = null;
-  links.one = 'idle';
-  by('detail').scrollTop = 0;
-  if (!name) return;
-  const base = `v1/targets/${encodeURIComponent(name)}`;
-  one = new Follower({
-    path: (lastId) => {
-      const dash = lastId.lastIndexOf('-');
-      return dash < 0 ? `${base}/watch` : `${base}/watch?epoch=${lastId.slice(0, dash)}&revision=${lastId.slice(dash + 1)}`;
-    },
-    onEvent: (update) => {
-      if (known.chosen !== name) return;
-      const before = known.target;
-      known.target = update.target;
-      known.problem = '';
-      if (!before || update.gap) {
-        known.events = [];
-        loadEvents(name, Number(update.target.revision || 0)).then(findRound);
-      }
-      addEvents(update.events || []);
-      if (!before || groupKeys(before).join() !== groupKeys(update.target).join()) loadInstances();
-      announce(before, update.target);
-      draw();
-    },
-    onState: (link, detail) => {
-      if (known.chosen !== name) return;
-      links.one = link;
-      if (link === 'refused') known.problem = detail;
-      draw();
-    },
-  });
+  Object.assign(known, {chosen: name}, unread());
+  Object.assign(past, UNFILTERED);
+  by('detail').replaceChildren();  // with its folds and its search box
+  detailsDue.ring();
+}
+
+// null if the daemon has no such target.
+async function askTarget(name, signal) {
+  if (!known.summaries.has(name)) {
+    await ask(`v1/activity?target=${encodeURIComponent(name)}`, {signal});  // refused if the name is outside the token's scope
+    return null;
+  }
+  try {
+    return (await ask(pathOf(name), {signal})).target;
+  } catch (error) {
+    if (error.status !== 404) throw error;
+    learnChange({name, gone: true});
+    return null;
+  }
+}
+
+// A refusal concerns only this target, so the rest of the page stays current.
+async function loadChosen(name, signal) {
+  let target = null;
+  let problem = '';
+  try {
+    target = await askTarget(name, signal);
+    if (known.chosen !== name) return;
+    const before = known.target;
+    learnTarget(target);
+    if (target) await Promise.all([loadNewEvents(target, signal), loadInstances(before, target, signal)]);
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    problem = error.message;
+  }
+  if (known.chosen !== name) return;
+  if (!target) learnTarget(null);
+  known.problem = problem;
+}
+
+function learnTarget(target) {
+  const before = known.target;
+  const continues = before && target && target.epoch === before.epoch && Number(target.revision || 0) >= Number(before.revision || 0);
+  if (!continues) Object.assign(known, unread(), {problem: known.problem});
+  Object.assign(known, {target, isRead: true});
+  announce(before, target);
+  draw();
 }
 
 function addEvents(more) {
@@ -152,22 +177,38 @@ function addEvents(more) {
   known.events.sort((a, b) => Number(b.revision) - Number(a.revision));
 }
 
-// The last events up to `revision`: each has one of its own.
-async function loadEvents(name, revision) {
-  const after = Math.max(0, revision - PAGE);
-  try {
-    const answer = await (await ask(`v1/targets/${encodeURIComponent(name)}/events?after=${after}&pageSize=${PAGE}`)).json();
-    if (known.chosen !== name) return;
-    const found = (answer.events || []).filter((e) => Number(e.revision) <= revision);
-    addEvents(found);
-    known.more = after > 0 && found.length > 0;  // none: older ones were dropped
-  } catch { /* the stream goes on without them, or says that the connection is lost */ }
-  draw();
+const isShown = (target) => Boolean(known.target) && known.target.name === target.name && known.target.epoch === target.epoch;
+
+// The events after one revision and up to another, of which each has one of its own.
+async function askEvents(target, after, upTo, signal) {
+  const {events = []} = await ask(`${pathOf(target.name)}/events?after=${after}&pageSize=${PAGE}`, {signal});
+  return events.filter((event) => Number(event.revision) <= upTo);
 }
 
+async function loadNewEvents(target, signal) {
+  const revision = Number(target.revision || 0);
+  if (known.eventsUpTo === revision) return;
+  const continues = known.eventsUpTo !== null && revision - known.eventsUpTo <= PAGE;
+  const after = continues ? known.eventsUpTo : Math.max(0, revision - PAGE);
+  const found = await askEvents(target, after, revision, signal);
+  if (!isShown(target)) return;
+  if (!continues) Object.assign(known, {events: [], more: after > 0 && found.length > 0});
+  addEvents(found);
+  known.eventsUpTo = revision;
+  if (!continues) findRound();
+}
+
+// A failure leaves the button in place, for another click.
 async function loadEarlier() {
-  const oldest = known.events[known.events.length - 1];
-  if (known.more && oldest) await loadEvents(known.chosen, Number(oldest.revision) - 1);
+  const {target, events, more} = known;
+  if (!more) return;
+  const upTo = Number(events.at(-1).revision) - 1;
+  const after = Math.max(0, upTo - PAGE);
+  const found = await askEvents(target, after, upTo, sessions.signal).catch(() => null);
+  if (!found || known.events !== events) return;
+  addEvents(found);
+  known.more = after > 0 && found.length > 0;  // none: older ones were dropped
+  draw();
 }
 
 // A link may name a round that ended long ago.
@@ -184,35 +225,18 @@ const blockingGroups = (target) => (target.rounds || []).flatMap(({gate}) => (ga
 
 const groupKeys = (target) => [...blockingGroups(target), ...(target.running || []).filter((group) => group.incompatible)].map(groupKey);
 
-async function loadInstances() {
-  const name = known.chosen;
-  const wanted = new Set(known.target ? groupKeys(known.target) : []);
+async function loadInstances(before, target, signal) {
+  const wanted = groupKeys(target);
+  const isFresh = before && groupKeys(before).join() === wanted.join() && Date.now() - known.instancesAt < INSTANCES_MS;
+  if (isFresh) return;
   const found = [];
-  try {
-    for (let page = 0, after = ''; wanted.size && page < INSTANCE_PAGES && (page === 0 || after); ++page) {
-      const query = `pageSize=1000${after ? `&afterInstance=${encodeURIComponent(after)}` : ''}`;
-      const answer = await (await ask(`v1/targets/${encodeURIComponent(name)}/presences?${query}`)).json();
-      found.push(...(answer.instances || []).filter((instance) => wanted.has(groupKey(instance))));
-      after = answer.nextAfter;
-    }
-  } catch {
-    return;  // the stream tells what is wrong
+  for (let page = 0, after = ''; wanted.length && page < INSTANCE_PAGES && (page === 0 || after); ++page) {
+    const query = `pageSize=1000${after ? `&afterInstance=${encodeURIComponent(after)}` : ''}`;
+    const answer = await ask(`${pathOf(target.name)}/presences?${query}`, {signal});
+    found.push(...(answer.instances || []).filter((instance) => wanted.includes(groupKey(instance))));
+    after = answer.nextAfter;
   }
-  if (known.chosen === name) known.instances = found;
-  draw();
-}
-
-async function refreshClocks() {
-  const name = known.chosen;
-  const live = ((known.target && known.target.rounds) || []).some((r) => !ENDS.includes(state(r.state).key));
-  const waits = known.target && attentionOf(known.target) === 'WAITS';
-  if (!(live || waits) || links.one !== 'live') return;
-  try {
-    const {target} = await (await ask(`v1/targets/${encodeURIComponent(name)}`)).json();
-    if (known.chosen !== name || !target || target.epoch !== known.target.epoch || target.revision !== known.target.revision) return;
-    known.target = target;
-    draw();
-  } catch { /* the stream tells what is wrong */ }
+  if (isShown(target)) Object.assign(known, {instances: found, instancesAt: Date.now()});
 }
 
 function announce(before, after) {

@@ -8,6 +8,11 @@ const rows = new Map();    // name -> {summary, chosen, node}: what stands alrea
 let shownAtMost = FIRST_SHOWN;
 const groupsShown = {};    // attention -> {section, heading, list}
 
+// What a target's own label may hide. Both outlast its runs.
+function flagsOf(summary, label) {
+  return [summary.paused && label !== 'Paused' ? pill('Paused', 'work') : null, summary.storeLost ? pill('Store lost', 'work') : null];
+}
+
 function row(summary) {
   const chosen = summary.name === known.chosen;
   const before = rows.get(summary.name);
@@ -15,10 +20,10 @@ function row(summary) {
   const s = badge(summary);
   const text = causeOf(summary).text || summary.text || '';
   const node = before ? before.node : h('li', null, h('a', {href: hashOf(summary.name), 'data-target': summary.name}));
-  const link = node.firstChild;
-  if (chosen) link.setAttribute('aria-current', 'page');
-  else link.removeAttribute('aria-current');
-  link.replaceChildren(h('span', {class: 'row'}, h('span', {class: 'name'}, summary.name), pill(s.text, s.tone)),
+  const anchor = node.firstChild;
+  if (chosen) anchor.setAttribute('aria-current', 'page');
+  else anchor.removeAttribute('aria-current');
+  anchor.replaceChildren(h('span', {class: 'row'}, h('span', {class: 'name'}, summary.name), flagsOf(summary, s.text), pill(s.text, s.tone)),
     h('span', {class: 'text', title: text}, text));
   rows.set(summary.name, {summary, chosen, node});
   return node;
@@ -40,6 +45,7 @@ function drawTargets() {
   by('count').textContent = wanted ? `${found} of ${listedTargets().length}` : '';
   by('archived').hidden = ![...known.targets.values()].some((summary) => summary.archived);
   by('archived').setAttribute('aria-pressed', String(known.archived));
+  for (const name of rows.keys()) if (!known.targets.has(name)) rows.delete(name);
   const focused = document.activeElement;
   const sections = [];
   let room = shownAtMost;
@@ -54,7 +60,7 @@ function drawTargets() {
     place(list, lines);
     sections.push(section);
   }
-  const barriers = known.barriers.filter((barrier) => matches(`${barrier.namespace}\n${barrier.text}`.toLowerCase(), wanted));
+  const barriers = known.barriers.filter((barrier) => matches(`${barrier.namespace}\n${barrier.text}`.toLowerCase(), wanted, barrier.namespace));
   if (barriers.length) sections.splice(sections.findIndex((s) => s.dataset.attention === 'QUIET') >>> 0, 0, barriersSection(barriers));
   if (!sections.length && wanted && known.listed && known.targets.size) sections.push(nothingFound(wanted));
   place(by('targets'), sections);
@@ -86,75 +92,83 @@ function barriersSection(barriers) {
   return barriersShown;
 }
 
+// What the header says in place of a number of failures. Only current data can show that all is well.
+function verdict(summaries) {
+  if (staleness()) return ['Status unknown', 'bad'];
+  if (!isCurrent() || !summaries.length) return null;
+  const lost = summaries.filter((summary) => summary.storeLost).length;
+  if (lost) return [`${plural(lost, 'target', 'targets')} may have lost a pause`, 'work'];
+  // A pause is deliberate, but only an operator ends it.
+  const paused = summaries.filter((summary) => summary.paused || (summary.label || {}).text === 'Paused').length;
+  if (paused) return [`${paused} paused`, 'work'];
+  if (link.health.storeWarning || link.health.frozenTargets) return ['Check the daemon', 'work'];
+  return summaries.some((summary) => attentionOf(summary) === 'NEEDS_SOMEBODY') ? null : ['No action required', 'good'];
+}
+
 // The number of targets per status. Each links to its group.
 function drawHeader() {
+  const summaries = listedTargets();
   const counts = Object.fromEntries(Object.keys(ATTENTION).map((key) => [key, 0]));
-  for (const summary of listedTargets()) ++counts[attentionOf(summary)];
-  const isCurrent = known.listed && known.targets.size > 0 && (!ready || ready.ok) && !lostAt;
-  const shown = Object.entries(counts).filter(([key, n]) => n > 0 || (key === 'NEEDS_SOMEBODY' && isCurrent));
-  // A pause is deliberate, but only an operator ends it.
-  const paused = listedTargets().filter((summary) => causeOf(summary).label === 'Paused' || (summary.label || {}).text === 'Paused').length;
-  const calmText = paused ? `${paused} paused` : 'No action required';
-  fill(by('needs'), shown.map(([key, n]) => (n === 0 ? h('span', {class: 'calm', 'data-key': key, 'data-tone': paused ? 'work' : 'good'}, calmText)
-    : h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group',
-      'data-group': key}, ATTENTION[key].count(n)))));
+  for (const summary of summaries) ++counts[attentionOf(summary)];
+  const buttons = Object.entries(counts).filter(([, n]) => n > 0).map(([key, n]) =>
+    h('button', {type: 'button', class: 'count', 'data-key': key, 'data-tone': ATTENTION[key].tone, 'data-do': 'group', 'data-group': key}, ATTENTION[key].count(n)));
+  const [text, tone] = verdict(summaries) || [];
+  if (text) buttons.splice(counts.NEEDS_SOMEBODY ? 1 : 0, 0, h('span', {class: 'calm', 'data-key': 'verdict', 'data-tone': tone}, text));
+  fill(by('needs'), buttons);
   const [calm, alarm] = ['%23f5b545', '%23e5484d'];  // the sun of the icon, seen in a row of tabs
+  const isAlarmed = counts.NEEDS_SOMEBODY > 0 || staleness() !== '';
   const icon = by('icon');
-  const href = icon.getAttribute('href').replace(counts.NEEDS_SOMEBODY ? calm : alarm, counts.NEEDS_SOMEBODY ? alarm : calm);
+  const href = icon.getAttribute('href').replace(isAlarmed ? calm : alarm, isAlarmed ? alarm : calm);
   if (href !== icon.getAttribute('href')) icon.setAttribute('href', href);
   return counts.NEEDS_SOMEBODY;
 }
 
-let lostAt = null;
-let ready = null;  // what /readyz said last: {ok, detail}; null: nothing yet
-
-// The daemon may live and yet be unable to do anything: its store is away, or full. Some targets of it may stand still, too.
-async function checkReady() {
-  try {
-    const response = await fetch('readyz', {cache: 'no-store'});
-    const text = await response.text();
-    let detail = text;
-    if (!response.ok) {
-      try {
-        detail = JSON.parse(text).detail || text;
-      } catch { /* a proxy's page */ }
-    }
-    const [, store] = /^ready: (.*)$/m.exec(text) || [];
-    if (store) by('store').textContent = `Store ${store}`;
-    const still = text.split('\n').filter((line) => /^(frozen|resynchronising) targets/.test(line)).map(capitalised).join('. ');
-    ready = response.ok ? {ok: true, detail: still} : {ok: false, detail};
-  } catch {
-    ready = null;  // the streams say that the connection is lost
+// The lines of the banner, and whether they only need to be read.
+function notices() {
+  if (link.state === 'signed out') return [link.fault ? [h('p', null, link.fault)] : [], false];
+  if (staleness()) {
+    const since = link.confirmedAt + clockOffset;
+    // A screen reader would repeat the alert whenever the age changes.
+    const age = link.confirmedAt ? ['This page is stale. It shows the state at ', clock(new Date(since).toISOString(), true),
+      h('span', {'aria-hidden': 'true', 'data-age': true}, `, ${span(now() - since)} ago`), '. '] : null;
+    return [[h('p', null, age, 'Retrying automatically.'), h('p', {class: 'why'}, staleness())], false];
   }
-  draw();
+  const {storeWarning, frozenTargets, resynchronisingTargets} = link.health;
+  const lines = [
+    frozenTargets && `Frozen targets: ${frozenTargets} (see the daemon's log).`,
+    storeWarning,
+    link.storeResetAt && ["The daemon's store was emptied or replaced at ", clock(new Date(link.storeResetAt).toISOString()),
+      '. Earlier targets, failures and pauses may be gone.'],
+    resynchronisingTargets && `Resynchronising targets: ${resynchronisingTargets}, because the store was restored or reset.`,
+  ];
+  return [lines.filter(Boolean).map((line) => h('p', null, line)), !frozenTargets && !storeWarning];
 }
 
 function drawConnection() {
-  const node = by('connection');
-  const live = links.all === 'live' && (links.one === 'live' || links.one === 'idle' || links.one === 'refused');
-  const lost = links.all === 'lost' || links.all === 'refused' || links.one === 'lost';
-  const stuck = live && ready && !ready.ok;
-  if (live) lostAt = null;
-  else if (lost && !lostAt) lostAt = new Date();
-  const [text, tone] = stuck ? ['Not ready', 'bad']
-    : live ? ['Live', 'good']
-    : links.all === 'unauthorised' ? ['Token required', 'work']
-    : lost ? ['Connection lost', 'bad'] : ['Connecting', 'neutral'];
-  node.dataset.tone = tone;
-  node.toggleAttribute('data-live', live && !stuck);
+  const isSignedOut = link.state === 'signed out';
+  const [text, tone] = isSignedOut ? ['Token required', 'work']
+    : link.health.notReady ? ['Not ready', 'bad']
+    : staleness() ? ['Connection lost', 'bad']
+    : isCurrent() ? ['Live', 'good'] : ['Connecting', 'neutral'];
+  by('connection').dataset.tone = tone;
+  by('connection').toggleAttribute('data-live', isCurrent());
   if (by('connection-text').textContent !== text) by('connection-text').textContent = text;
-  document.body.toggleAttribute('data-lost', lost && !live);
-  if (links.all === 'unauthorised') return;
-  const banner = by('banner');
-  let message = '';
-  if (lost && !live && lostAt) {
-    message = `The connection to the daemon was lost at ${moment(lostAt).second} ${moment(lostAt).zone}. This page may be out of date. Reconnecting…`;
-  } else if (ready && !ready.ok) {
-    message = `The daemon is up, but not ready: ${ready.detail}`;
-  } else if (ready && ready.detail) {
-    message = ready.detail;
-  }
-  banner.hidden = message === '';
-  banner.toggleAttribute('data-routine', message.startsWith('Resynchronising'));  // it ends by itself
-  if (banner.textContent !== message) banner.textContent = message;
+  document.body.toggleAttribute('data-stale', staleness() !== '');
+  const [lines, isRoutine] = notices();
+  by('banner').hidden = !lines.length;
+  by('banner').toggleAttribute('data-routine', isRoutine);
+  fill(by('banner'), lines);
+  if (link.health.store || isSignedOut) by('store').textContent = isSignedOut ? '' : `Store ${link.health.store}`;
+  by('read-only').hidden = mayAct();
+  by('sign-out').hidden = !sessionStorage.getItem(TOKEN_KEY);
+  if (by('layout').hidden !== isSignedOut) showSignIn(isSignedOut);
+}
+
+function showSignIn(isWanted) {
+  by('layout').hidden = isWanted;
+  by('sign-in').hidden = !isWanted;
+  by('act').close();
+  by('act').replaceChildren();
+  by('announce').textContent = '';
+  by(isWanted ? 'token' : 'detail').focus();
 }

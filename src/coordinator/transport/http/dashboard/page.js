@@ -1,7 +1,5 @@
 // ---- page: puts it together, and does what is clicked ----
 
-const HIDDEN_MS = 10000;
-
 function empty() {
   const svg = document.createElementNS('http://www.w3.org/2000/svg', 'svg');
   svg.setAttribute('viewBox', '0 0 220 90');
@@ -32,8 +30,7 @@ function roundTitle(round) {
 function other(round, target) {
   const s = badge(round);
   const live = !ENDS.includes(s.key);
-  const key = `round-${round.id}`;
-  return h('details', {class: 'card', open: live !== known.open.has(key), 'data-round': round.id, 'data-key': key},
+  return h('details', {class: 'card', open: live, 'data-round': round.id, 'data-key': `round-${round.id}`},
     h('summary', null, pill(s.text, s.tone), h('span', null, live ? counted(round).join(', ') : roundTitle(round)),
       h('span', {class: 'quiet'}, clock(round.endedAt || round.openedAt))),
     roundSections(round, target));
@@ -45,7 +42,7 @@ function visitsSection(target) {
   if (!visits.length && !excuses.length) return null;
   return h('section', {class: 'card', 'data-key': 'visits'},
     excuses.length ? [h('h2', null, 'Excused'),
-      excuses.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' until ', clock(e.until), `: ${e.reason || 'no reason given'} `,
+      excuses.map((e) => h('p', {class: 'excuse'}, h('b', null, e.party), ' until ', clock(e.until), `: ${e.reason || 'no reason given'}. This also covers later drops. `,
         act('await', 'Wait for it again…', {party: e.party, target: target.name})))] : null,
     visits.length ? [h('h2', null, 'Runs with nothing to apply in their stage'),
       h('div', {class: 'scroll'}, h('table', null,
@@ -64,9 +61,9 @@ function facts(target) {
 
 function targetNodes(target) {
   const current = leading(target);
-  const {label} = known.targets.get(target.name) || {};
+  const {label, storeLost} = known.targets.get(target.name) || {};
   const s = badge({...current, cause: target.cause, archived: target.archived, label: target.frozen ? {text: 'Frozen', tone: 'bad'} : label});
-  const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone))];
+  const nodes = [h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, target.name), pill(s.text, s.tone), flagsOf({paused: target.paused, storeLost}, s.text))];
   const activity = activityOf(target.name);
   const urgent = label ? activity.splice(0, 1) : [];  // more so than the release
   const behindAt = activity.findIndex(({tenants}) => tenants && tenants.behind);
@@ -75,7 +72,7 @@ function targetNodes(target) {
   nodes.push(...urgent.map(activitySection), causeSection(target), releaseSection(target), plansSection(target), regionsSection(target),
     ...activity.filter((entry) => !ended(entry)).map(activitySection));
   if (current) nodes.push(h('article', {class: 'card', 'data-round': current.id, 'data-key': `round-${current.id}`}, roundSections(current, target)));
-  else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, 'No migration has run yet.'));
+  else if (!target.frozen) nodes.push(h('p', {class: 'card quiet'}, storeLost ? 'The store has lost the earlier runs.' : 'No migration has run yet.'));
   for (const round of target.rounds || []) if (round !== current) nodes.push(other(round, target));
   nodes.push(...activity.filter(ended).map(activitySection), visitsSection(target), historyCard(target), facts(target));
   return [nodes, `${target.name} · ${s.text}`];
@@ -92,7 +89,7 @@ function roundNodes(target) {
       at ? clock(at) : null),
     round ? h('article', {class: 'card', 'data-round': round.id}, roundSections(round, target))
       : told ? h('p', {class: 'card'}, told.text || s.text, told.applier ? h('small', {class: 'quiet'}, ` run by ${told.applier}`) : null)
-      : h('p', {class: 'card quiet'}, known.events.length ? 'This run was not found in the retained history.' : 'Loading…'),
+      : h('p', {class: 'card quiet'}, known.eventsUpTo !== null ? 'This run was not found in the retained history.' : 'Loading…'),
     historyCard(target),
   ], `${target.name} · run · ${s.text}`];
 }
@@ -101,17 +98,19 @@ function drawDetail() {
   const main = by('detail');
   main.toggleAttribute('data-urgent', [known.target || {}, ...activityOf(known.chosen)].some(({cause}) => attentionOf({cause}) === 'NEEDS_SOMEBODY'));
   const back = h('a', {class: 'back', href: '#/', 'data-key': 'back'}, '‹ All targets');
+  document.body.toggleAttribute('data-empty', known.listed && !known.targets.size && !known.barriers.length);
   if (!known.chosen) {
-    if (known.listed) fill(main, [known.targets.size ? h('p', {class: 'quiet'}, 'All targets are archived.') : empty()]);
+    fill(main, !known.listed ? [] : [known.targets.size ? h('p', {class: 'quiet'}, 'All targets are archived.') : empty()]);
     return '';
   }
+  const problem = known.problem ? h('p', {class: 'card', 'data-key': 'problem'}, known.problem) : null;
   if (!known.target) {
     fill(main, [back, h('div', {class: 'head', 'data-key': 'head'}, h('h1', null, known.chosen)), ...activityOf(known.chosen).map(activitySection),
-      h('p', {class: 'quiet'}, known.problem || (links.one === 'live' ? 'No migration has run for this target yet.' : 'Loading…'))]);
+      problem || h('p', {class: 'quiet'}, known.isRead ? "No migration has run for this target yet. If one has, the daemon's store has lost it." : 'Loading…')]);
     return known.chosen;
   }
   const [nodes, title] = known.round ? roundNodes(known.target) : targetNodes(known.target);
-  fill(main, [back, ...nodes].filter(Boolean));
+  fill(main, [back, problem, ...nodes].filter(Boolean));
   return title;
 }
 
@@ -122,59 +121,32 @@ function draw() {
   const paint = () => {
     if (!drawing) return;
     drawing = false;
+    const hadFocus = by('detail').contains(document.activeElement);
     drawConnection();
     const needs = drawHeader();
     drawTargets();
     const title = drawDetail();
-    document.title = [needs ? `(${needs}) ` : '', title ? `${title} · ` : '', 'Syzygy'].join('');
+    document.title = staleness() ? 'Stale · Syzygy' : [needs ? `(${needs}) ` : '', title ? `${title} · ` : '', 'Syzygy'].join('');
+    if (hadFocus) keepFocus();
   };
-  if (document.hidden) setTimeout(paint, 50);
-  else requestAnimationFrame(paint);
+  requestAnimationFrame(paint);
+  setTimeout(paint, 100);  // a hidden tab has no frames
+}
+
+// For when the element that had the focus is gone, such as the button of an action that is done.
+function keepFocus() {
+  if (document.activeElement === document.body) by('detail').focus({preventScroll: true});
 }
 
 // ---- go ----
 
-function start() {
-  by('sign-in').hidden = true;
-  by('layout').hidden = false;
-  if (all) all.stop();
-  all = new Follower({
-    path: () => 'v1/watch',
-    onOpen: (signal) => Promise.all([loadTargets(signal), loadBarriers()]),  // after the stream is open, so that nothing falls between
-    onEvent: (event) => {
-      merge(event.target);
-      if (!known.chosen) follow(address().target || event.target.name);
-      draw();
-    },
-    onState: (link) => {
-      links.all = link;
-      if (link === 'live' && !known.chosen) go();
-      if (link === 'unauthorised') signIn();
-      draw();
-    },
-  });
-}
-
-function signIn() {
-  const wrong = sessionStorage.getItem(TOKEN_KEY) !== null;
-  sessionStorage.removeItem(TOKEN_KEY);
-  follow(null);
-  for (const map of [known.targets, known.summaries, known.activity]) map.clear();
-  known.listed = false;
-  by('layout').hidden = true;
-  by('sign-in').hidden = false;
-  by('token').value = '';
-  by('token').focus();
-  by('banner').hidden = !wrong;
-  by('banner').textContent = wrong ? 'The token is invalid or has been revoked.' : '';
-}
-
 by('sign-in').addEventListener('submit', (event) => {
   event.preventDefault();
-  sessionStorage.setItem(TOKEN_KEY, by('token').value.trim());
-  by('banner').hidden = true;
-  start();
+  signIn(by('token').value.trim());
+  by('token').value = '';
+  by('token').focus();  // for another try
 });
+by('act').addEventListener('close', keepFocus);
 
 const DOES = {
   copy: async (button) => {
@@ -215,6 +187,7 @@ const DOES = {
   },
   act: (button) => openAct({...button.dataset}),
   close: () => by('act').close(),
+  'sign-out': () => signOut(''),
   skip: () => by('detail').focus(),
 };
 
@@ -224,17 +197,6 @@ document.addEventListener('click', (event) => {
   event.preventDefault();
   Promise.resolve(DOES[button.dataset.do](button)).then(draw);
 });
-
-// A toggle event does not bubble, but can be caught on its way down. What the page itself unfolds is no news.
-document.addEventListener('toggle', (event) => {
-  const key = event.target.dataset.key;
-  if (key === 'applied' || key === 'votes') known.open[event.target.open ? 'add' : 'delete'](key);
-  const round = key && ((known.target && known.target.rounds) || []).find((r) => `round-${r.id}` === key);
-  if (!round) return;
-  const live = !ENDS.includes(state(round.state).key);
-  if (event.target.open === live) known.open.delete(key);
-  else known.open.add(key);
-}, true);
 
 document.addEventListener('input', (event) => {
   if (event.target.id === 'past') past.text = event.target.value;
@@ -262,28 +224,27 @@ document.addEventListener('keydown', (event) => {
 });
 
 window.addEventListener('hashchange', go);
-window.addEventListener('online', () => [all, one].forEach((f) => f && f.wake && f.wake()));
+window.addEventListener('online', connect);
 
 let hiding = 0;
-function rest(paused) {
-  clearTimeout(hiding);
-  for (const follower of [all, one]) if (follower) follower.pause(paused);
+function setResting(isResting) {
+  if (link.isResting === isResting) return;
+  link.isResting = isResting;
+  connect();
 }
-document.addEventListener('visibilitychange', () => {
-  if (document.hidden) hiding = setTimeout(() => rest(true), HIDDEN_MS);
-  else rest(false);
-});
-window.addEventListener('pagehide', () => rest(true));
-window.addEventListener('pageshow', () => rest(false));
+function onVisibility() {
+  clearTimeout(hiding);
+  if (document.hidden) hiding = setTimeout(() => setResting(true), HIDDEN_MS);
+  else setResting(false);
+  draw();
+}
+document.addEventListener('visibilitychange', onVisibility);
+window.addEventListener('pagehide', disconnect);
+window.addEventListener('pageshow', (event) => event.persisted && connect());
 
-const every = (ms, job) => setInterval(() => document.hidden || job(), ms);
-every(1000, draw);  // clocks run
-every(CLOCKS_MS, refreshClocks);
-every(CLOCKS_MS, loadInstances);
-every(OVERDUE_MS, () => links.all !== 'live' || loadTargets().catch(() => {}));  // the stream reports a lost connection
-every(ACTIVITY_MS, () => links.all !== 'live' || loadActivity());
-every(10000, checkReady);
-every(5000, () => links.all !== 'live' || loadBarriers());
+setInterval(() => document.hidden || draw(), 1000);  // clocks run, and data ages
 document.body.dataset.view = address().target ? 'target' : 'list';
-checkReady();
-start();
+onVisibility();
+const stored = sessionStorage.getItem(TOKEN_KEY);
+if (stored) signIn(stored);
+else connect();

@@ -37,22 +37,14 @@ function instanceBar(running) {
 function appliedList(ids, standingAll) {
   const newest = h('span', {class: 'mono'}, ids.slice(0, APPLIED_SHOWN).join(', '));
   if (ids.length <= APPLIED_SHOWN) return newest;
-  return h('details', {'data-key': 'applied', open: known.open.has('applied')},
+  return h('details', {'data-key': 'applied'},
     h('summary', null, newest, h('span', {class: 'quiet'}, ` and ${standingAll ? '' : 'at least '}${ids.length - APPLIED_SHOWN} earlier`)),
     h('p', {class: 'mono'}, ids.slice(APPLIED_SHOWN).join(', ')));
 }
 
-// What a failed run has left to apply. No round waits for these, so the daemon does not list them.
-function failedSteps(target) {
-  const round = leading(target);
-  if (!round || attentionOf(target) !== 'NEEDS_SOMEBODY' || state(round.state).key !== 'FAILED') return [];
-  return ((round.plan || {}).steps || []).slice((round.outcome || {}).stepsDone || 0);
-}
-
 // proto: ReleaseStatus
 function releaseSection(target) {
-  const {pending: waiting = [], pendingOmitted = 0, rollback, pendingRelease, unfinished = [], mayHaveDropped} = target.releaseStatus || {};
-  const pending = waiting.length ? waiting : failedSteps(target);
+  const {pending = [], pendingOmitted = 0, rollback, pendingRelease, unfinished = [], mayHaveDropped} = target.releaseStatus || {};
   const deployed = deployments(target.regions || [], pendingRelease);
   const applied = (target.standing || []).filter((id) => !isLaterStep(id) && !unfinished.some((one) => one.id === id)).reverse();
   if (!pending.length && !rollback && !deployed.length && !applied.length && !unfinished.length) return null;

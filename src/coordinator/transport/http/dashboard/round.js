@@ -163,7 +163,7 @@ function partiesSection(round, target) {
   const lists = [h('ul', {class: 'line'}, tiles),
     rest.length ? h('p', {class: 'rest'}, h('b', null, `${rest.length} more ${over ? 'took part' : 'are present'}: `), rest.map((m) => m.party).join(', ')) : null];
   if (!byVotes) return h('section', null, h('h2', null, `Regions: ${count}`), lists);
-  return h('section', null, h('details', {'data-key': 'votes', open: known.open.has('votes')}, h('summary', null, `Votes: ${count}`), lists));
+  return h('section', null, h('details', {'data-key': 'votes'}, h('summary', null, `Votes: ${count}`), lists));
 }
 
 function stepsSection(round) {
