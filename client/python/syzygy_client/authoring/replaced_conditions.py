@@ -42,7 +42,6 @@ class _Change(NamedTuple):
 class _ModelChanges:
     changes: List[_Change] = field(default_factory=list)  # in terms of the final field names
     obstacles: List[Tuple[Step, str]] = field(default_factory=list)  # each with the field whose old condition cannot outlast it
-    # Django's SQL for a CHECK omits comparisons that the field's range decides, and negates them differently if the field is nullable.
     retypes: List[Step] = field(default_factory=list)
 
 
@@ -55,9 +54,10 @@ class _Replacement:
         self.additions = list(dict.fromkeys(change.step for change in changes if not change.is_removal))
         fields = {name for change in changes for name in change.condition.fields}
         self.obstacles = [step for step, name in found.obstacles if name in fields]
-        self.redefinitions = [step for step in found.retypes if step.operation.name in fields]
-        if any(condition.has_negation for condition in self.new):
-            self.redefinitions += (step for step in (*self.removals, *self.additions) if isinstance(step.operation, migrations.AlterField))
+        # Django's SQL for a CHECK omits the comparisons that a field's range decides, and negates one differently if it is nullable.
+        self.retypes = [step for step in found.retypes if step.operation.name in fields]
+        altering = [step for step in (*self.removals, *self.additions) if isinstance(step.operation, migrations.AlterField)]
+        self.affect_negation = altering if any(condition.has_negation for condition in self.new) else []
 
     def temporary_name(self) -> str:
         """A name that both releases have is kept, because their code may look for it in an error."""
@@ -110,7 +110,7 @@ def keep_conditions(steps: List[Step], state: ProjectState, connection: Any, mus
     order = _Order(steps, must_precede)
     for replacement in replacements:
         for addition in _constraints(replacement.additions):
-            for redefinition in replacement.redefinitions:
+            for redefinition in (*replacement.retypes, *replacement.affect_negation):
                 order.put(redefinition, addition)
         between = [step for addition in replacement.additions for step in order.ancestors(addition)]
         if replacement.obstacles or any(isinstance(step.operation, migrations.RemoveField) for step in between):
@@ -190,7 +190,8 @@ def _are_constraints(steps: List[Step]) -> bool:
 
 
 def _can_add_early(replacement: _Replacement) -> bool:
-    return _are_constraints(replacement.additions) and all(step.verdict.kind is not Kind.POST_DEPLOY for step in replacement.redefinitions)
+    is_retyped_late = any(step.verdict.kind is Kind.POST_DEPLOY for step in replacement.retypes)
+    return _are_constraints(replacement.additions) and not (is_retyped_late or replacement.affect_negation)
 
 
 def _has_rename(replacement: _Replacement, order: _Order) -> bool:
@@ -245,7 +246,7 @@ def _temporary_check(replacement: _Replacement, order: _Order, state: ProjectSta
     later = [step for step in conflicting if step in replacement.additions or isinstance(step.operation, migrations.RemoveField)]
     order.needs[add] = [step for step in conflicting if step not in later]
     order.needs[remove] = [add, *order.needs[add]]
-    for step in replacement.redefinitions:
+    for step in replacement.retypes:
         if step.verdict.kind is not Kind.POST_DEPLOY:
             order.put(step, add)
     for step in later:

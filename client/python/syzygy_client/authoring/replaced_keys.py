@@ -20,6 +20,7 @@ class Replacements:
     swaps: List[Any] = field(default_factory=list)  # the additions that follow a removal in its migration, as under the same name
     implied: List[Any] = field(default_factory=list)  # the additions that old code cannot notice, because an old key is stricter
     gaps: List[str] = field(default_factory=list)  # the models whose old key has to go first
+    after_primary: List[Tuple[Any, Any]] = field(default_factory=list)  # each addition with the AlterField whose primary key it succeeds
 
     @property
     def unasked(self) -> List[Any]:
@@ -78,11 +79,21 @@ def add_keys_first(changes: Changes, state: ProjectState) -> Replacements:
     for app, detected in changes.items():
         entries = _entries(app, detected, state.clone())
         models = {model_of(one.operation) for one in entries if one.drops} & {model_of(one.operation) for one in entries if one.adds}
+        replacements.after_primary += _successors_of_primary_keys(app, entries, state)
         for model in sorted(filter(None, models)):
             entries = _reordered(entries, model, replacements)
         for migration in detected if models else ():
             migration.operations = [entry.operation for entry in entries if entry.migration is migration]
     return replacements
+
+
+def _successors_of_primary_keys(app: str, entries: List[_Entry], state: ProjectState) -> Iterator[Tuple[Any, Any]]:
+    """A table has only one primary key, so that removal cannot wait."""
+    for removal in (entry.operation for entry in entries if isinstance(entry.operation, migrations.AlterField)):
+        model = state.models.get((app, removal.model_name_lower))
+        if model and getattr(model.fields.get(removal.name), "primary_key", False) and not removal.field.unique:
+            subject = ("field", app, model.name_lower, removal.name)
+            yield from ((entry.operation, removal) for entry in entries if entry.adds and subject in entry.footprint.uses)
 
 
 def _entries(app: str, detected: List[Any], state: ProjectState) -> List[_Entry]:

@@ -55,6 +55,7 @@ def split(
     unasked = [operation for operation in replacements.unasked if operation not in early_keys]
     steps = _steps(ordered, reviewer, waiting, Halves(reviewer, inference.connection, ask_default, online, [*unasked, *early_keys]), online)
     _join_swaps(steps, replacements, early_keys)
+    _join_primary_keys(steps, replacements)
     steps = keep_conditions(steps, waiting.state, inference.connection, partial(_must_precede, replacements=replacements))
     _assign_groups(steps, replacements, unasked)
     _join_migrations(steps, ordered)
@@ -125,6 +126,14 @@ def _join_swaps(steps: List[Step], replacements: Replacements, early_keys: Seque
         removal.follows, addition.follows = [*removal.follows, *addition.follows], []
         if addition.whole in early_keys and removal.verdict.kind is Kind.POST_DEPLOY:  # the weaker key must then go early too
             removal.verdict = ambiguous(f"{removal.verdict.why}: old code may rely on it", "drop-unique")
+
+
+def _join_primary_keys(steps: List[Step], replacements: Replacements) -> None:
+    """The answer about a primary key also decides for the key that takes its place."""
+    for addition, removal in itertools.product(steps, steps) if replacements.after_primary else ():
+        if (addition.whole, removal.whole) in replacements.after_primary:
+            addition.verdict = EITHER
+            addition.after.append(removal)
 
 
 def _assign_groups(steps: List[Step], replacements: Replacements, unasked: List[Any]) -> None:

@@ -29,7 +29,7 @@ class Reviewer(Judge):
         super().__init__(state, connection)
         self.final, self._keeping_apps = final, set(keeping_apps)
         self.new_fields: Set[FieldKey] = set()  # unknown to old code
-        self._removed_checks: Dict[Tuple[str, str], List[Condition]] = {}  # by model, in the current migration
+        self._removed: Dict[Tuple[str, str], List[Condition]] = {}  # by model: what the current migration, or a package, removes
         self._defaults: Set[FieldKey] = set()  # from SetDatabaseDefault
         self._dropped_defaults: Set[FieldKey] = set()
 
@@ -41,7 +41,7 @@ class Reviewer(Judge):
 
         self._defaults = self._defaults - self._dropped_defaults | fields(SetDatabaseDefault)
         self._dropped_defaults = fields(DropDatabaseDefault)
-        self._removed_checks = {}
+        self._removed = {model: removed for model, removed in self._removed.items() if model[0] in self._keeping_apps}
 
     def verdicts(self, app: str, operation: Any, state: Optional[ProjectState] = None) -> List[Verdict]:
         """One for each effect of the operation. The caller then applies it to the state."""
@@ -94,6 +94,7 @@ class Reviewer(Judge):
 
     def _of_change(self, model: Any, operation: Any) -> List[Verdict]:
         """Empty if the operation alone decides."""
+        self._note_removed_conditions(model, operation)
         if isinstance(operation, migrations.operations.fields.FieldOperation):
             return self._of_field(model, operation)
         if isinstance(operation, migrations.RemoveConstraint) and named(model, operation.name):
@@ -106,13 +107,25 @@ class Reviewer(Judge):
             return removed + [self._of_added_key(model, names) for names in sorted(after - before)]
         return []
 
+    def _is_package(self, model: Any) -> bool:
+        """A finding about a package's migration changes its stage in a plan, so such findings must stay as released."""
+        return model.app_label in self._keeping_apps
+
+    def _note_removed_conditions(self, model: Any, operation: Any) -> None:
+        removed = self._removed.setdefault((model.app_label, model.name_lower), [])
+        if isinstance(operation, migrations.RenameField):
+            removed[:] = [condition.renamed(operation.name, operation.new_name) for condition in removed]
+        elif isinstance(operation, migrations.RemoveConstraint):
+            removed += (condition for condition in conditions(model) if condition.name == operation.name)
+        elif isinstance(operation, (migrations.AddConstraint, migrations.AlterField)) and not self._is_package(model):
+            removed += without(conditions(model), [*conditions(self.final_of(model)), *removed])
+
     def _only_loosens(self, model: Any, constraint: Any) -> bool:
-        """Whether it is a CHECK that accepts whatever the conditions which the changes remove have accepted."""
-        test = condition_of(constraint)
-        if test is None:
-            return False
-        removed = self._removed_checks.get((model.app_label, model.name_lower), [])
-        return ensure([*removed, *without(conditions(model), conditions(self.final_of(model)))], [Condition(test, frozenset())])
+        """Whether it is a CHECK that accepts whatever the removed conditions have accepted."""
+        test, removed = condition_of(constraint), self._removed[model.app_label, model.name_lower]
+        if self._is_package(model):
+            removed = [condition for condition in removed if condition.name == constraint.name][-1:]
+        return test is not None and bool(removed) and ensure(removed, [Condition(test, frozenset())])
 
     def _of_added_key(self, model: Any, names: Iterable[str]) -> Verdict:
         """Old code cannot violate a key with a column that it leaves NULL."""
@@ -122,10 +135,6 @@ class Reviewer(Judge):
 
     def _of_field(self, model: Any, operation: Any) -> List[Verdict]:
         key, label = (model.app_label, model.name_lower, operation.name), f"{model.name_lower}.{operation.name}"
-        if isinstance(operation, migrations.RenameField):
-            self._removed_checks[key[:2]] = [
-                one.renamed(operation.name, operation.new_name) for one in self._removed_checks.get(key[:2], ())
-            ]
         if isinstance(operation, migrations.AddField):
             self.new_fields.add(key)
         elif key not in self.new_fields:
@@ -148,7 +157,7 @@ class Reviewer(Judge):
             found["unique"] = self.of_removed_key(model, UniqueKey(frozenset([operation.name])))
         if "db_constraint" in found and getattr(old, "db_constraint", False):
             found["db_constraint"] = pre(f"drops the foreign key constraint of {label}", "loosen-constraint")
-        if changes_only_action(old, new):
+        if changes_only_action(old, new) and not self._is_package(model):
             found["type"] = _of_changed_action(old.remote_field.on_delete, new.remote_field.on_delete, label)
         places, new_places = (getattr(field, "decimal_places", None) for field in (old, new))
         if self._connection.vendor == "sqlite" and places is not None and places < (new_places or 0):
@@ -174,7 +183,6 @@ class Reviewer(Judge):
         if condition_of(old) is None:
             return ambiguous(f"removes constraint {old.name}: old code may rely on it, and new code may violate it", "drop-unique")
         removed = [condition for condition in conditions(model) if condition.name == old.name]
-        self._removed_checks.setdefault((model.app_label, model.name_lower), []).extend(removed)
         if ensure(conditions(final), removed):
             return post(f"replaces constraint {old.name}")
         return pre(f"removes or loosens constraint {old.name}", "late-check-drop")

@@ -12,6 +12,7 @@ from ..analysis.forecast import is_plain_sql, uses_transaction
 from ..analysis.migration_sql import flat
 from ..analysis.sql.statements import statements
 from ..analysis.sql.table_locks import may_scan, table_locks
+from ..analysis.stage.constraints import condition_of
 from ..analysis.stage.fields import null_note
 from ..analysis.stage.operations import model_of
 from ..analysis.steps.step import Kind, Step
@@ -110,7 +111,7 @@ class Planner:
         try:
             self._add(others, self._together(others, answers))
         except Refused:
-            for group in _independent(others):
+            for group in [others] if _fills_under_removed_check(others) else _independent(others):
                 self._add_or_keep(group, answers)
         for group in renaming:
             self._add(group, self._together(group, [PRE_DEPLOY], bridges=True), defers=True)
@@ -160,6 +161,8 @@ class Planner:
         return self._planned
 
     def _together(self, parts: Sequence[OperationSql], answers: Sequence[str], bridges: bool = False) -> Split:
+        if why := _fills_under_removed_check(parts):
+            raise Refused(why)
         up, down = "\n".join(simplified(parts)), down_of(parts, replaced_indexes(parts))
         return _with_index_names(self._split(self._schema, up, down, answers, bridges), parts) if up else Split([], [])
 
@@ -194,9 +197,9 @@ class Planner:
         raise refusals[-1]
 
     def _add_or_keep(self, parts: Sequence[OperationSql], answers: Sequence[str]) -> None:
-        needs_transaction = any(" DROP CONSTRAINT " in sql for sql in as_written(parts)) or not all(
-            part.footprint.changes for part in parts
-        )
+        replaces = any(_may_succeed(later, earlier) for earlier, later in itertools.combinations(parts, 2) if _drops_not_null(earlier))
+        drops_constraint = any(" DROP CONSTRAINT " in sql for sql in as_written(parts))
+        needs_transaction = replaces or drops_constraint or not all(part.footprint.changes for part in parts)
         ways: List[Callable[..., Split]] = [self._together] if needs_transaction else [self._together, self._one_by_one]
         for way in ways:
             try:
@@ -219,6 +222,21 @@ class Planner:
         self._planned.locks += self._engine.locks(self._schema, unbatched) if unbatched else []
         if not defers:
             self._schema = "\n".join([self._schema, *simplified(parts)])
+
+
+def _fills_under_removed_check(parts: Sequence[OperationSql]) -> str:
+    """Why the parts need one transaction, or "". Steps keep a replaced constraint in force, and fill one column at a time."""
+    for number, removal in enumerate(parts):
+        if isinstance(removal.operation, migrations.RemoveConstraint):
+            later = (part for part in parts[number:] if part.required and any(sql.startswith("UPDATE ") for sql in part.now))
+            fills = [part.operation for part in later if model_of(part.operation) == model_of(removal.operation)]
+            filled = [fill.name for fill in fills if any(subject[-1] == fill.name for subject in removal.footprint.uses)]
+            if len(filled) > 1:
+                return (
+                    f"constraint {removal.operation.name} could reject a row between the fills of {' and '.join(filled)}. To avoid the lock, "
+                    "fill those fields together in a post-deploy migration, and make them required without a default"
+                )
+    return ""
 
 
 def _unbatched(file: SqlFile, steps: Sequence[Step]) -> List[str]:
@@ -255,4 +273,19 @@ def _by_model(groups: Sequence[List[OperationSql]]) -> List[List[OperationSql]]:
 
 def _depend(one: OperationSql, other: OperationSql) -> bool:
     """RunSQL may depend on anything."""
-    return not (one.footprint.changes and other.footprint.changes) or one.footprint.conflicts(other.footprint)
+    is_unknown = not (one.footprint.changes and other.footprint.changes)
+    return is_unknown or one.footprint.conflicts(other.footprint) or _may_succeed(one, other) or _may_succeed(other, one)
+
+
+def _drops_not_null(part: OperationSql) -> bool:
+    return any(" DROP NOT NULL" in sql for sql in part.now)
+
+
+def _may_succeed(addition: OperationSql, removal: OperationSql) -> bool:
+    """Whether a new CHECK may replace a condition that the other operation removes. The program must then see both."""
+    if condition_of(getattr(addition.operation, "constraint", None)) is None or model_of(addition.operation) != model_of(removal.operation):
+        return False
+    checked = {subject[-1] for subject in addition.footprint.uses if subject[0] == "field"}
+    if isinstance(removal.operation, migrations.AlterField):
+        return removal.operation.name in checked
+    return isinstance(removal.operation, migrations.RemoveConstraint) and any(subject[-1] in checked for subject in removal.footprint.uses)

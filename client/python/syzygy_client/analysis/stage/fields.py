@@ -3,7 +3,7 @@
 import copy
 from typing import Any, Dict, Iterator, Optional, Tuple
 
-from django.db.models import NOT_PROVIDED, Field, Value
+from django.db.models import NOT_PROVIDED, Field, PositiveBigIntegerField, PositiveIntegerField, PositiveSmallIntegerField, Value
 from django.utils import timezone
 
 from .verdict import EITHER, Verdict, ambiguous, post, pre
@@ -48,7 +48,7 @@ def is_number(field: Any) -> bool:
 
 def is_positive(field: Any) -> bool:
     """Whether its column has a CHECK that rejects negative numbers."""
-    return _internal_type(field).startswith("Positive")
+    return isinstance(field, (PositiveSmallIntegerField, PositiveIntegerField, PositiveBigIntegerField))
 
 
 def implicit_default(field: Any) -> Any:
