@@ -45,7 +45,7 @@ formats       | both       | each migration format against its own tool (SYZYGY_
 capture       | both       | syzygy capture against Alembic, Rails, Knex and TypeORM themselves
 frameworks    | -          | every recipe with running applications of real frameworks, with and without Syzygy (SYZYGY_FRAMEWORKS)
 django        | -          | the Django client on Django 4.2, 5.2 and 6, with 1,000 generated releases on each
-django-apps   | -          | upgrades of ten Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
+django-apps   | -          | upgrades of eleven Django packages and of Healthchecks, with both releases running (SYZYGY_CORPUS_CLONES)
 django-tenants | -         | releases of a django-tenants project beside running code, with faults and sign-ups
 django-undo   | -          | the restore of RunPython and ForEachRow beside writers, after a kill at every point
 mysql         | -          | the quorum, gate and recovery of the Django client on MySQL and MariaDB

@@ -172,7 +172,7 @@ class PackageTest(StagedTest):
         )
         self.shop.apps += " own"
         self.shop.write("settings.py", INSTALLED + 'MIGRATION_STAGES_OVERRIDE = {"shop.0003_less": "post_deploy"}\n')
-        self.manage("migrate", "--pre-deploy")
+        self.assertNotIn("cannot insert", self.manage("migrate", "--pre-deploy"))
         self.assertEqual(self.shop.query(INSERT), [(None,)])
         self.manage("migrate")
 

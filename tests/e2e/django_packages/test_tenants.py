@@ -71,7 +71,10 @@ class GateTest(DeployedCase):
         self.release("v2", answers="y\n", Order=[TITLE, FAX])
         self.report("v1")
         self.assertIn("--pre-deploy", self.manage("migrate_schemas", "--schema=acme", release="v2", code=65))
+        self.manage("migrate", "--check", release="v2", code=1)
         self.manage("migrate_schemas", "--shared", "--pre-deploy", release="v2")
+        self.assertIn("this release can run", self.manage("migrate", "--check", release="v2"))
+        self.manage("migrate_schemas", "--check", "--post-deploy", release="v2", code=1)
         self.report("v2")
         for self.site.apps in ORDERS:
             self.assertNotIn("syzygy_client.W", self.manage("migrate", "--deployed", release="v2"))
@@ -173,7 +176,7 @@ class ProjectTest(DeployedCase):
         self.manage("migrate", "--pre-deploy")
         self.manage("migrate", "--pre-deploy", "--check")
         self.manage("migrate", "--pre-deploy", "--wait")
-        self.manage("migrate", "--check", code=1)
+        self.assertIn("add --pre-deploy", self.manage("migrate", "--check", code=1))
         self.assertEqual(
             self.site.query("SELECT extnamespace::regnamespace::text FROM pg_extension WHERE extname = 'pg_trgm'"), [("public",)]
         )
@@ -182,7 +185,7 @@ class ProjectTest(DeployedCase):
         self.build("squashed")
         self.ends(self.sign_up("squashed", "between"))
         self.assertEqual(self.having("fax"), {*ALL, "public", "between"})
-        self.manage("migrate")
+        self.manage("migrate", "--post-deploy")
         self.ends(self.sign_up("squashed", "after"))
         self.ends(self.sign_up("v2", "unsquashed"))
         self.manage("migrate")

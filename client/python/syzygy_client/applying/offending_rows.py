@@ -45,7 +45,7 @@ def explain_rows(connection: Any, migration: Any, error: DatabaseError) -> None:
 def _likely(searches: List[_Search], error: DatabaseError) -> List[_Search]:
     reported, state = getattr(error.__cause__, "diag", None), state_of(error)
     name = getattr(reported, "constraint_name", None) or getattr(reported, "column_name", None) or ""
-    states = (CHECK, NULL) if state == CHECK else (state,)  # online steps prove NOT NULL with a CHECK
+    states = (CHECK, NULL) if state == CHECK and name.startswith("syzygy_") else (state,)  # online steps prove NOT NULL with a CHECK
     possible = [search for search in searches if search.state in states]
     named = [search for search in possible if search.name and search.name in name]  # a step's temporary name contains the final one
     return [search for search in named if search.name == name] or named or possible

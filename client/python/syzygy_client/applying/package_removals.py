@@ -5,6 +5,7 @@ from typing import Any, Iterator, List
 
 from django.db import migrations
 
+from ..analysis.forecast import scripts
 from ..analysis.stage.config import OVERRIDE, Key, is_third_party
 from ..analysis.stage.fields import column, is_required
 from ..analysis.stage.verdict import Kind
@@ -48,6 +49,17 @@ def is_kept(inference: Inference, loader: Any, finding: Finding) -> bool:
 def can_be_kept(inference: Inference, loader: Any, finding: Finding) -> bool:
     """Whether it would postpone that removal if the settings made its migration pre-deploy."""
     return finding.rule in ("drop-column", "drop-table") and inference.connection.vendor == "postgresql" and _can_keep(loader, finding)
+
+
+def is_loosened(inference: Inference, loader: Any, finding: Finding) -> bool:
+    """Whether the finding is about a required column, and the project has the migration that :func:`removal_recipes` prints for it."""
+    applied = _applied_before(loader, finding.key) if finding.rule == "drop-not-null-column" else []
+    if not applied:
+        return False
+    earlier = (operation for key in loader.graph.forwards_plan(finding.key) for operation in loader.graph.nodes[key].operations)
+    written = {sql for operation in earlier if isinstance(operation, migrations.RunSQL) for sql in scripts(operation.sql)}
+    needed = set(_loosening(loader, finding.key, applied[-1], inference.connection.ops.quote_name))
+    return bool(needed) and needed <= written
 
 
 def _can_keep(loader: Any, finding: Finding) -> bool:

@@ -34,7 +34,8 @@ def package_settings(inference: Inference, loader: Any, verdicts: Mapping[Key, V
     after = _with_overrides(inference, stages)
     division = divide(after, ((key, False, after.verdict(key) if key in stages else verdict) for key, verdict in verdicts.items()))
     lost = [loss for loss in losses(after, set(verdicts)) if is_third_party(loss.key[0])]
-    if any(is_third_party(key[0]) for key in division.blocked.values()) or not (stages or any(loss.refuses for loss in lost)):
+    has_question = any(key in refused or verdicts[key].kind is not Kind[stage.name] for key, stage in stages.items())
+    if any(is_third_party(key[0]) for key in division.blocked.values()) or not (has_question or any(loss.refuses for loss in lost)):
         return ""
     findings = [one for one in review_release(after, applied, set(verdicts)) if one.key in own_choice and one.key[0] not in new_apps]
     dangers = [one for one in findings if not (one.key in division.early and can_be_kept(after, loader, one))]

@@ -36,7 +36,7 @@ from ..judging.waiting import deferred
 from .begun_removals import begun_removals, may_read_removals, record_removals
 from .old_code.delete_actions import kept_actions
 from .old_code.keeping import keeping
-from .package_removals import is_kept, removal_recipes
+from .package_removals import is_kept, is_loosened, removal_recipes
 from .package_settings import package_settings
 from .run_mode import RunMode
 
@@ -334,8 +334,8 @@ def _pre_deploy_plan(
 
 
 def _not_prevented(inference: Inference, loader: Any, findings: List[Finding], pending: Set[Key], early: Set[Key]) -> List[Finding]:
-    """Leaves out the failures that ``migrate`` prevents by keeping something for the deployment."""
-    left = [one for one in findings if not is_kept(inference, loader, one)]
+    """Leaves out the failures that the run prevents, as by keeping something for the deployment."""
+    left = [one for one in findings if not (is_kept(inference, loader, one) or is_loosened(inference, loader, one))]
     about_keys = [one for one in left if one.rule == "loosen-constraint"]
     if not about_keys:
         return left

@@ -120,7 +120,9 @@ class Round(Migrate):
         """Applies the migrations that need no new vote. Returns whether any are still pending."""
         ready = ready_migrations(view, self.party, {file.id: file.content for file in files_of(self.disk)}, self.rounds.regions)
         if ready and (steps := self._applicable(set(ready.steps))):
-            _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps)).migrate()
+            unvoted = _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps))
+            unvoted.migrate()
+            self.has_only_waited = unvoted.has_only_waited
             self.plan()
         return bool(self.planned)
 

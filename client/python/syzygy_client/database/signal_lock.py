@@ -27,7 +27,7 @@ def taking_turns(db: Postgres, wait: Wait) -> Iterator[None]:
     is_pooled = db.is_pooled()
     with ExitStack() as stack:
         stack.enter_context(replaced(connection, _IS_HELD, True))
-        with suppress(connection.Database.Error):  # as when the role has a connection limit
+        with suppress(connection.Database.Error, TypeError):  # a connection limit, or a backend with parameters of its own
             lock = _Lock(db)
             stack.callback(lock.close)
             while not lock.try_to_take():

@@ -78,7 +78,8 @@ class Visit:
     def reach(self, goal: Goal, current_goal: Callable[[], Goal]) -> None:
         """Another process may be doing the same. `current_goal` reads the lead again. Raises :class:`Paused`."""
         self._signals.start(self.tenant)
-        executor = watching(GoalExecutor, self._command, self._options, self._lead.warn_once)
+        options = {**self._options, "post_deploy": False}  # the goal decides, and a tenant that lags behind needs both stages
+        executor = watching(GoalExecutor, self._command, options, self._lead.warn_once)
         seen: List[History] = []
         with inside(self._connection, self.tenant):
             while not goal.is_met_by(history := history_of(self._connection, self.tenant)):
