@@ -72,6 +72,7 @@ syzygy_label(needs-alembic e2e_capture_oracle e2e_capture_alembic e2e_capture_so
 syzygy_label(needs-prisma e2e_capture_ordinary_changes)
 syzygy_label(needs-helm e2e_deploy_charts)
 syzygy_label(needs-app-servers e2e_django_presence)
+syzygy_label(needs-task-queue e2e_django_workers)
 
 # These test scripts, documents and other tools. What e2e_tooling_install links against the library would have to be instrumented too.
 syzygy_label(no-sanitizer e2e_capture_ordinary_changes e2e_daemon_proxies e2e_deploy_charts e2e_deploy_ci e2e_deploy_files e2e_deploy_grafana

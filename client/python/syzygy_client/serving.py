@@ -1,4 +1,4 @@
-"""Starts presence reporting in a WSGI or ASGI server, a Celery worker or Celery beat, but not in ``manage.py`` commands.
+"""Starts presence reporting in a WSGI or ASGI server, a Celery worker, Celery beat, or a ``manage.py`` command that keeps running.
 
 Any other long-running process, such as a queue consumer, must call :func:`begin` itself.
 """
@@ -11,6 +11,7 @@ from django.conf import settings
 from django.core import mail
 from django.core.exceptions import MiddlewareNotUsed
 
+from . import workers
 from .daemon import presence
 from .settings import ROUNDS, RoundSettings, load_rounds
 
@@ -32,8 +33,12 @@ def wanted(environ: Mapping[str, str]) -> Optional[RoundSettings]:
 
 def begin(**_: Any) -> None:
     """Starts reporting this process's release. It does nothing in tests, or without the setting ``presence``."""
+    _begin_as("")
+
+
+def _begin_as(command: str) -> None:
     if not hasattr(mail, "outbox"):
-        presence.begin(lambda: wanted(os.environ))
+        presence.begin(lambda: wanted(os.environ), command)
 
 
 class Begins:
@@ -49,6 +54,7 @@ class Begins:
 
 def watch() -> None:
     settings.MIDDLEWARE = [f"{__name__}.{Begins.__name__}", *settings.MIDDLEWARE]
+    workers.watch(_begin_as)
     if "celery" in sys.modules:
         from celery import signals
 

@@ -1,6 +1,6 @@
 """Third-party programs that the tests run, at pinned versions. A program of the same name on PATH is never used.
 
-    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers] [alembic] [prisma]
+    python -m tests.e2e.support.tools [migration-tools] [drizzle] [helm] [app-servers] [task-queue] [alembic] [prisma]
 
 ./dev runs that command before it starts ctest, so that downloads and compilation neither count against a test's timeout nor compete
 with it for the CPU. Under plain ctest, the first test that needs a program installs it.
@@ -63,6 +63,7 @@ _PGROLL = GoProgram("github.com/xataio/pgroll@v0.16.2", cgo=True, optimized=True
 _ALEMBIC = ("alembic==1.20.1", "SQLAlchemy[asyncio]==2.1.10", "psycopg[binary]==3.3.11", "asyncpg==0.32.0")
 _NODE_ORMS = ("knex@3.3.0", "typeorm@1.1.4", "pg@8.16.3")
 _APP_SERVERS = ("gunicorn==27.0.1", "pyuwsgi==2.0.31", "celery==5.7.0", "uvicorn==0.58.0")
+_TASK_QUEUE = ("django-tasks==0.9.0", "django-stubs-ext==5.2.8", "typing_extensions==4.16.0")
 _MYSQL = ("mysql-server=8.4.2",)
 _MYSQL_DRIVERS = ("mysqlclient==2.3.1", "PyMySQL==1.2.4")
 
@@ -141,6 +142,11 @@ def go_module(source: Path) -> str:
         _run(command, {**_toolchain_environment(), "CGO_ENABLED": "0"})
 
     return str(_cached("go-module", (_GO, [path.read_bytes() for path in sorted(source.iterdir())]), install))
+
+
+def task_queue() -> str:
+    """A directory for PYTHONPATH that contains django-tasks, without Django."""
+    return python_packages("task-queue", _TASK_QUEUE, "--no-deps")
 
 
 def app_servers() -> str:
@@ -277,6 +283,7 @@ def main() -> int:
         "drizzle": drizzle,
         "helm": helm,
         "app-servers": app_servers,
+        "task-queue": task_queue,
         "alembic": alembic,
         "prisma": prisma,
     }

@@ -172,9 +172,10 @@ def _lock(handle: int, shared: bool) -> bool:
 
 
 class Presence:
-    """The reporting of one process. The public methods run on the main thread, and the others on the reporting thread."""
+    """The reporting of one process. The private methods run on the reporting thread. `command` is shown beside the host's name."""
 
-    def __init__(self, rounds: RoundSettings) -> None:
+    def __init__(self, rounds: RoundSettings, command: str = "") -> None:
+        self._command = command
         self._rounds, self._targets = rounds, rounds.attended()
         self._place: Optional[Place] = None
         self._instance = ""
@@ -331,7 +332,7 @@ class Presence:
             "party": self._rounds.link.party,
             "release": self._rounds.release,
             "instance": self._instance,
-            "host": socket.gethostname(),
+            "host": f"{socket.gethostname()} ({self._command})" if self._command else socket.gethostname(),
             "ended": ended,
         }
         for replaces in list(place.gone) if place is not None and place.gone else [""]:
@@ -363,10 +364,16 @@ class Presence:
 _presence: Optional[Presence] = None
 
 
-def begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
+def begin(rounds: Callable[[], Optional[RoundSettings]], command: str = "") -> None:
     """Reports this process and its forked children as an instance of the release, until they exit. A second call has no effect."""
-    if _presence is None and not _left_to_workers(lambda: _begin(rounds)):
-        _begin(rounds)
+    if _presence is None and not _left_to_workers(lambda: _begin(rounds, command)):
+        _begin(rounds, command)
+
+
+def leave() -> None:
+    """For a process that is about to end without its ``atexit`` handlers."""
+    if _presence is not None:
+        _presence.leave()
 
 
 def _leave_with_uvicorn(leave: Callable[[], None]) -> None:
@@ -419,13 +426,13 @@ def _left_to_workers(start: Callable[[], None]) -> bool:
     return True
 
 
-def _begin(rounds: Callable[[], Optional[RoundSettings]]) -> None:
+def _begin(rounds: Callable[[], Optional[RoundSettings]], command: str) -> None:
     global _presence
     try:
         found = rounds()
         if found is None:
             return
-        _presence = Presence(found)
+        _presence = Presence(found, command)
         if found.unlisted():
             log.warning("%s. This instance is reported anyway", found.unlisted())
     except SyzygyError as error:
