@@ -2,7 +2,7 @@
 syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp piece.cpp purpose.cpp split.cpp
   # Choose: cuts a file into statements, and gives each to its recipe
   choose/assumed_unused.cpp choose/chunks.cpp choose/own_transactions.cpp choose/rerunnable_indexes.cpp choose/restate.cpp
-  choose/early_fills.cpp choose/rewriter.cpp choose/safe_stages.cpp choose/unreleased.cpp choose/written_order.cpp
+  choose/early_fills.cpp choose/rewriter.cpp choose/safe_stages.cpp choose/unreleased.cpp
   # Choose: the recipes for several statements
   patterns/absent_drops.cpp patterns/conditional_additions.cpp patterns/disabled_triggers.cpp patterns/enum_replacement.cpp
   patterns/guarded_blocks.cpp patterns/kept_keys.cpp patterns/late_definitions.cpp patterns/no_ops.cpp patterns/postponed_renames.cpp

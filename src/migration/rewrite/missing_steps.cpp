@@ -1,11 +1,14 @@
 #include "migration/rewrite/missing_steps.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
+#include <span>
 
 #include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rewrite/split.h"
 #include "migration/rewrite/write/steps_layout.h"
+#include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/schema/replay.h"
@@ -30,6 +33,56 @@ bool split_has_recipe(Migration migration, const Schema& before, const SplitOpti
 bool can_have_steps(const Migration& migration) {
   return !migration.steps_file && !has_placeholders(migration) &&
          origin_of(Dialect::kPostgres, migration.up.text) == FileOrigin::kAuthor;
+}
+
+// ---- What `migrate` refuses
+//
+// It also runs migrations that were merged without steps, before `split` had a recipe for them. So its refusal rests on
+// the fixed lists below. A new recipe must not extend them.
+
+bool has_basic_recipe(std::string_view rule) {
+  static constexpr std::array<std::string_view, 11> kRules = {
+      "check-scan",        "create-index",     "drop-index",  "foreign-key-scan", "primary-key-scan", "rewrite-type",
+      "set-not-null-scan", "unbatched-update", "unique-scan", "validate-at-once", "volatile-default"};
+  return std::ranges::count(kRules, rule) > 0;
+}
+
+// Whether the action may stand anywhere in the file. The others are what `split` has to reorder, pair or leave out.
+bool is_basic_change(const Action& action) {
+  return action.is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::AddColumn, op::AddConstraint, op::SetNotNull,
+                   op::ValidateConstraint, op::AlterColumnType, op::Insert, op::Update, op::Adjust, op::Set>();
+}
+
+bool is_final_drop(const Action& action) {
+  return action.is<op::DropColumn>() || drops(action, ObjectKind::kTable) || drops(action, ObjectKind::kIndex);
+}
+
+// The stage of a unique key on a new column depends on the other statements.
+bool has_key_on_added_column(std::span<const Action> actions) {
+  return std::ranges::any_of(actions, [&](const Action& key) {
+    const auto adds_its_column = [&](const Action& added) {
+      return added.is<op::AddColumn>() && same_object(added.object, key.table());
+    };
+    return key.is<op::Constraint>() && constraint_kind(key) == ConstraintKind::kUnique &&
+           std::ranges::any_of(actions, adds_its_column);
+  });
+}
+
+bool certainly_needs_steps(const Migration& migration, std::string_view rule) {
+  std::vector<Action> actions;
+  for (const Statement& statement :
+       statements_of(Dialect::kPostgres, migration.up).value_or(std::vector<Statement>{})) {
+    const Analysis analysis = analyze_statement(Dialect::kPostgres, statement.text);
+    if (!analysis.plain_wrapper) actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
+  }
+  // An UPDATE has a basic recipe only if it computes a column from others.
+  const auto writes_constants = [](const Action& action) {
+    return action.is<op::Update>() && action.get<op::Update>().inputs.empty();
+  };
+  if (!has_basic_recipe(rule) || std::ranges::any_of(actions, writes_constants)) return false;
+  if (actions.size() == 1) return !actions.front().is<op::ChangeRows>();
+  const auto rest = std::ranges::find_if_not(actions, is_basic_change);
+  return !migration.up.stage && std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions);
 }
 
 // Tries `split` on migrations in the order of the directory.
@@ -102,11 +155,7 @@ void find_missing_steps(const std::vector<Migration>& migrations, const VerdictO
     if (!split_has_recipe(migrations[index], schema, split)) continue;
     missing.insert(index);
     objection.split_has_recipe = true;
-    split.batches_constants = false;  // a migration that was merged before this recipe existed must still run
-    split.has_new_recipes = split.keeps_authors_intent = false;
-    split.orders_removals = split.compares_keys = false;
-    split.oversized.clear();
-    objection.stops_migrate = split_has_recipe(migrations[index], schema, split);
+    objection.stops_migrate = certainly_needs_steps(migrations[index], objection.rule);
     objection.problem += ", and the migration has no steps file";
     objection.fixes = {fix_by_split(objection, options), ignore_fix(objection, "if the lock is acceptable")};
   }

@@ -10,8 +10,9 @@
 
 namespace syzygy::migration {
 
-// For each of the first few such migrations, keeps one objection to a blocked table, which then advises `split` and
-// stops `migrate`. REQUIRES: `verdict` is judge_release() of these migrations, with these options, for PostgreSQL.
+// For each of the first few such migrations, keeps one objection to a blocked table, which then advises `split`. It
+// stops `migrate` if the migration is of a kind that has always had a recipe. REQUIRES: `verdict` is judge_release() of
+// these migrations, with these options, for PostgreSQL.
 void find_missing_steps(const std::vector<Migration>& migrations, const VerdictOptions& options,
                         ReleaseVerdict& verdict);
 

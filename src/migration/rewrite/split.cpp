@@ -15,7 +15,6 @@
 #include "migration/rewrite/choose/safe_stages.h"
 #include "migration/rewrite/choose/spelling.h"
 #include "migration/rewrite/choose/stricter_keys.h"
-#include "migration/rewrite/choose/written_order.h"
 #include "migration/rewrite/draft.h"
 #include "migration/rewrite/patterns/disabled_triggers.h"
 #include "migration/rewrite/patterns/enum_replacement.h"
@@ -192,7 +191,7 @@ class Splitter {
     if (draft_.options.writes_steps && !draft_.options.organize) take_safe_stages(draft_);
     if (draft_.options.dialect != Dialect::kPostgres || draft_.options.organize) return {};
     take_keys_of_new_columns(draft_);
-    if (draft_.options.has_new_recipes) early_key_drops_ = choose_early_key_drops(draft_);
+    early_key_drops_ = choose_early_key_drops(draft_);
     return {};
   }
 
@@ -224,7 +223,7 @@ class Splitter {
     SYZYGY_TRY(group_dependent_statements(draft_));
     mark_removals(draft_);
     assign_stages(draft_.pieces, draft_.schema);
-    if (draft_.options.has_new_recipes) rename_indexes_after_drops(draft_.pieces);
+    rename_indexes_after_drops(draft_.pieces);
     group_index_renames(draft_);
     SYZYGY_TRY(hold_marked_stage(draft_));
     group_replaced_code(draft_);
@@ -551,18 +550,12 @@ Result<SplitResult> split_in_any_spelling(const Migration& migration, const Sche
                           [&](const SplitOptions& spelled) { return split_as_spelled(migration, before, spelled); });
 }
 
-Result<SplitResult> split_statements_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
-  return in_written_order(migration, options, [&](const SplitOptions& ordered) {
-    return split_in_any_spelling(migration, before, ordered);
-  });
-}
-
 // Some recipes replace the author's statements, with which those of a down migration could then not be matched.
 bool is_refused_for_its_down(const Error& refusal, Migration migration, const Schema& before,
                              const SplitOptions& options) {
   if (refusal.reason == "SPLIT_DOWN" || !has_down_statements(migration)) return false;
   migration.down.reset();
-  const auto without = split_statements_of(migration, before, options);
+  const auto without = split_in_any_spelling(migration, before, options);
   if (without) return true;
   const std::string& reason = without.error().reason;
   return (reason == "SPLIT_STAGE_NEEDED" || reason == "SPLIT_FILL_NEEDED") && reason != refusal.reason;
@@ -592,7 +585,7 @@ Result<SplitResult> split_migration(const Migration& migration, const Schema& be
              "put the statement in an ordinary SQL migration, without BEGIN, COMMIT or -- syzygy:backfill")}}));
   }
   if (const char* why = why_indivisible(migration)) return SplitResult{.parts = {}, .why_not = why, .notes = {}};
-  auto split = split_statements_of(migration, before, options);
+  auto split = split_in_any_spelling(migration, before, options);
   if (!split && options.writes_steps && split.error().metadata.contains("implied_by_steps")) {
     SplitOptions bridging = options;
     bridging.bridge_renames = true;

@@ -2,17 +2,17 @@
 //
 // Implements the table in docs/split.md: changes compatible with old code come first and the rest last, locks are
 // brief, and scans do not block. Statements that need no rewriting keep every byte. A change that cannot be split
-// safely is refused with a recipe, and so is a reordering that is not provably harmless. Pure: the known schema is an
-// argument.
+// safely is refused with a recipe, and so is a reordering that is not provably harmless. The result is a function of
+// the migration, the schema and the answers. It never depends on steps that were written before. Pure.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -70,20 +70,12 @@ struct SplitOptions {
   std::optional<bool> rejects_null = {};  // as the project declares it; see declared_harm()
   Unreleased unreleased = {};
   bool batches_constants = true;  // see pieces/constant_fills.h
-  // Of the migration's steps file. They may have run, so a recipe or question that is newer than they are leaves them.
-  std::span<const GeneratedStep> written_steps = {};
-  bool has_new_recipes = true;  // false: only those whose absence a released `migrate` refuses; see missing_steps.h
-  bool keeps_authors_intent = true;  // see marked_stage.h and shared_commits.h; false: as in the steps of 0.6.0
-  bool orders_removals = true;       // see schedule/removals.h; false: as in the steps of 0.7.0
-  bool compares_keys = true;         // see choose/stricter_keys.h and recipes/add_key.cpp; false: likewise
-  bool is_respelled = false;         // set by choose/spelling.h
-  bool is_later_part = false;        // of a file with its own transactions, so `earlier` is not all that precedes it
-  bool both = false;                 // --stage both without a line, until with_scoped_answers() has found its lines
+  bool is_respelled = false;      // set by choose/spelling.h
+  bool is_later_part = false;     // of a file with its own transactions, so `earlier` is not all that precedes it
+  bool both = false;              // --stage both without a line, until with_scoped_answers() has found its lines
   std::set<std::size_t> oversized = {};  // the lines whose statements `check` rejects for their size
-
-  [[nodiscard]] bool has_written(std::string_view text) const {
-    return std::ranges::any_of(written_steps, [&](const GeneratedStep& step) { return step.up.text.contains(text); });
-  }
+  // By key_of(): the tables whose rows change in batches in that stage, whatever the size of the change.
+  std::set<std::pair<Stage, std::string>> batched = {};
 
   // The value of --default for the column.
   [[nodiscard]] std::optional<std::string> default_for(const ObjectName& table, const std::string& column) const {

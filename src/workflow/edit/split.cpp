@@ -23,6 +23,7 @@
 #include "workflow/database_access.h"
 #include "workflow/edit/branch_migrations.h"
 #include "workflow/edit/split_drafts.h"
+#include "workflow/edit/stored_steps.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 #include "workflow/text/suggested_command.h"
@@ -240,6 +241,10 @@ class Splits {
       if (may_stay && given.empty()) return keep_steps(*migration);
       draft = drafts.with(overridden(recorded, given));
     }
+    if (auto refusal = is_stale ? std::nullopt : check_stored_steps(*migration, draft, schema)) {
+      result_.refusals.push_back({"STEPS_MAY_HAVE_RUN", std::move(*refusal)});
+      return {};
+    }
     if (schema.database) SYZYGY_TRY(from_plan(run_guards(*migration, draft, given, schema.is_settled)));
     if (!draft.files.empty()) warn_of_forgotten_database(*migration);
     report(draft, file, migration->up.path);
@@ -249,6 +254,44 @@ class Splits {
     directory_.add_split(*migration, draft.files);
     for (migration::LaidFile& one : draft.files) keep_file(std::move(one));
     return {};
+  }
+
+  // Without Git, nothing shows that a migration is unmerged.
+  [[nodiscard]] bool may_have_run(const migration::Migration& migration) const {
+    if (!branch_ || !branch_->added.contains(name_in(listing_, migration.up))) return true;
+    if (config_.database.empty()) return false;
+    const auto begun = files_in_history(context_, directory_.written(), DatabaseAccess::Applied::kBegunAnywhere);
+    return begun && begun->contains(migration.up.path);
+  }
+
+  // The directory with the text that the migration's steps were written for, if Git has that.
+  [[nodiscard]] migration::Listing before_edit(const migration::Migration& migration) const {
+    migration::Listing listing = listing_;
+    const std::string name = name_in(listing_, migration.up);
+    if (has_current_steps(migration) || !branch_ || !branch_->changed.contains(name)) return listing;
+    const auto merged = contents_at_merge_base(config_.dir, *base_, {name});
+    if (merged && merged->contains(name)) add_to_listing({name, merged->at(name), true, {}}, listing);
+    return listing;
+  }
+
+  // Splits the migration as it was before the edit, to tell the edit's effects from those of newer recipes.
+  [[nodiscard]] std::optional<migration::Diagnostic> check_stored_steps(const migration::Migration& migration,
+                                                                        const Draft& draft, SchemaBefore schema) const {
+    const migration::StepsFile* stored = migration.steps_file.get();
+    if (stored == nullptr || args_.splits_again || !changes_stored_steps(*stored, draft)) return std::nullopt;
+    // The catalog that such steps were written for is gone, so they cannot be written again for comparison.
+    if ((stored->binding && stored->binding->used_database) || !may_have_run(migration)) return std::nullopt;
+    SplitDirectory directory(config_, before_edit(migration));
+    const migration::Migration* unedited =
+        directory.read() ? migration_in(directory.written(), migration.up.path) : nullptr;
+    if (unedited == nullptr || !has_current_steps(*unedited)) return std::nullopt;
+    directory.expect(unedited->up.path);
+    schema.database.reset();
+    const migration::ProjectVerdict project{.severities = project_.severities, .released_with = project_.released_with};
+    const SplitDrafts drafts(
+        {config_, directory, *unedited, schema, project, {}, false, unreleased_before(directory.written(), *unedited)});
+    return refusal_to_rewrite(
+        *stored, draft, drafts.with(recorded_answers(dialect_of(config_), directory.written(), *unedited, false)));
   }
 
   [[nodiscard]] std::string database_flags() const {

@@ -174,7 +174,7 @@ Result<SplitOptions> split_options_of(const Config& config, const SplitAnswers& 
   return options;
 }
 
-std::string flags_to_record(const SplitOptions& options, const migration::SplitResult& split, bool with_fills) {
+std::string flags_to_record(const SplitOptions& options, const migration::SplitResult& split) {
   std::string flags;
   for (const SplitSwitch& one : kSplitSwitches) {
     if (options.*one.option) flags.append(" ").append(one.flag);
@@ -182,7 +182,6 @@ std::string flags_to_record(const SplitOptions& options, const migration::SplitR
   for (const auto& [column, expression] : options.defaults)
     flags += " --default " + for_shell(migration::default_assignment(column, expression));
   for (const migration::Reverse& reverse : options.reverses) flags += " --reverse " + for_shell(assignment_of(reverse));
-  if (!with_fills) return flags;
   for (const migration::SplitPart& part : split.parts) {
     for (const auto& [column, mode] : part.fills) flags += " " + migration::fill_flag(column, mode);
   }
@@ -216,14 +215,6 @@ SplitAnswers recorded_answers(migration::Dialect dialect, std::span<const migrat
   const bool has_same_tables = has_current_steps(migration) && !is_stale;
   if (!has_same_tables && migration::has_unforeseen_key(dialect, written, migration)) return answers;
   return overridden(std::move(answers), recorded_stages(dialect, migration));
-}
-
-bool has_unasked_fills(const migration::Migration& migration) {
-  if (!has_current_steps(migration) || !values_of(answers_in(migration.steps_file->answers), "--fill").empty())
-    return false;
-  return std::ranges::any_of(migration.steps_file->steps, [](const migration::GeneratedStep& step) {
-    return step.up.text.contains("_syzygy_state");
-  });
 }
 
 Result<void> check_recorded_reverses(const migration::Migration& migration, SplitOptions options) {

@@ -36,8 +36,7 @@ SplitAnswers overridden(SplitAnswers older, const SplitAnswers& newer);
 Result<migration::SplitOptions> split_options_of(const Config& config, const SplitAnswers& answers);
 
 // The flags that a steps file lists. Each --fill names its column, so that it cannot answer for one that an edit adds.
-std::string flags_to_record(const migration::SplitOptions& options, const migration::SplitResult& split,
-                            bool with_fills);
+std::string flags_to_record(const migration::SplitOptions& options, const migration::SplitResult& split);
 // For with_digests().
 std::vector<std::string> stages_to_record(const SplitAnswers& answers, migration::Dialect dialect,
                                           const migration::Migration& migration);
@@ -46,10 +45,6 @@ std::vector<std::string> stages_to_record(const SplitAnswers& answers, migration
 // cannot answer a question which the author has not seen. REQUIRES: `migration` is an element of `written`.
 SplitAnswers recorded_answers(migration::Dialect dialect, std::span<const migration::Migration> written,
                               const migration::Migration& migration, bool is_stale);
-
-// Whether its steps are current, and compute a column without recording a --fill. Before that flag existed, they
-// followed every input.
-bool has_unasked_fills(const migration::Migration& migration);
 
 // Refuses to drop a recorded --reverse silently, if an edit may have made it wrong.
 Result<void> check_recorded_reverses(const migration::Migration& migration, migration::SplitOptions options);

@@ -2,13 +2,10 @@
 
 #include <algorithm>
 #include <set>
-#include <span>
 #include <utility>
 
-#include "base/text.h"
 #include "migration/rewrite/questions/further_questions.h"
 #include "migration/rewrite/questions/stage_answers.h"
-#include "migration/rewrite/sql/preconditions.h"
 #include "migration/rewrite/write/steps_binding.h"
 #include "migration/rewrite/write/steps_layout.h"
 #include "migration/rules/rules.h"
@@ -30,26 +27,26 @@ Draft refused(std::string reason, std::vector<migration::Diagnostic> refusals) {
 
 Draft refused(const Error& error) { return refused(error.reason, {migration::diagnostic_of(error)}); }
 
-// A new --allow-triggers changes the first guard against triggers, so that step and the later ones cannot be kept.
-std::span<const migration::GeneratedStep> steps_to_keep(const migration::StepsFile& file,
-                                                        const migration::SplitOptions& options) {
-  if (!options.allow_triggers || file.answers.contains("--allow-triggers")) return file.steps;
-  const auto has_guard = [](const migration::GeneratedStep& step) {
-    return step.up.text.contains(migration::kUnacceptedTrigger);
-  };
-  return {file.steps.begin(), std::ranges::find_if(file.steps, has_guard)};
+// After a failure, the author may add a WHERE that makes the change small. Only batches can continue at the cursor.
+std::set<std::pair<Stage, std::string>> batched_tables(const migration::StepsFile& file) {
+  std::set<std::pair<Stage, std::string>> tables;
+  for (const migration::GeneratedStep& step : file.steps) {
+    if (!step.up.backfill || !step.up.stage) continue;
+    const auto statements = statements_of(migration::Dialect::kPostgres, step.up);
+    if (!statements || statements->empty()) continue;
+    const migration::Analysis change = analyze_statement(migration::Dialect::kPostgres, statements->back().text);
+    migration::ObjectName table = change.actions.front().object;
+    if (table.schema.empty()) table.schema = file.original.schema;
+    tables.emplace(*step.up.stage, key_of(table));
+  }
+  return tables;
 }
 
 }  // namespace
 
-// Steps without trailing blanks survive a commit hook. Those that have some may have run, and must stay as they are.
 SplitDrafts::SplitDrafts(SplitSubject subject) : of_(std::move(subject)), input_(of_.migration) {
-  const auto has_blanks = [](const migration::GeneratedStep& step) {
-    const std::string_view text = trim(step.up.text, "\n");
-    return trim(migration::without_trailing_blanks(migration::Dialect::kPostgres, text), "\n") != text;
-  };
-  if (writes_steps_ && !(input_.steps_file && std::ranges::any_of(input_.steps_file->steps, has_blanks)))
-    input_.up.text = migration::without_trailing_blanks(dialect_of(of_.config), input_.up.text);
+  // Steps without trailing blanks survive a commit hook.
+  if (writes_steps_) input_.up.text = migration::without_trailing_blanks(dialect_of(of_.config), input_.up.text);
   if (writes_steps_) input_.down.reset();  // it stays whole, and reverts all of the steps
   unreleased_ = of_.directory.unreleased_before(of_.migration, of_.unreleased);
 }
@@ -76,18 +73,12 @@ Draft SplitDrafts::with(const SplitAnswers& answers) const {
   return draft;
 }
 
-bool SplitDrafts::keeps_following(const SplitAnswers& answers) const {
-  return std::ranges::count(answers, "--fill", &SplitAnswer::flag) == 0 && !of_.is_stale &&
-         has_unasked_fills(of_.migration);
-}
-
 Result<migration::SplitOptions> SplitDrafts::options_with(const SplitAnswers& answers) const {
   auto options = SYZYGY_TRY(split_options_of(of_.config, answers));
   SYZYGY_TRY(check_recorded_reverses(of_.migration, options));
-  if (keeps_following(answers)) options.fills.emplace("", migration::FillMode::kFollow);
   options.writes_steps = writes_steps_;
   options.unreleased = unreleased_;
-  if (of_.migration.steps_file) options.written_steps = steps_to_keep(*of_.migration.steps_file, options);
+  if (of_.migration.steps_file) options.batched = batched_tables(*of_.migration.steps_file);
   options.orm = orm_of(of_.migration, migration::orm_of_project(of_.config.dir, written_));
   options.rejects_null = migration::declared_harm(migration::kNullInRequiredColumn, of_.project.severities);
   options.effects = of_.schema.effects;
@@ -159,7 +150,7 @@ Result<Draft> SplitDrafts::laid_out(migration::SplitResult split, const migratio
 Result<std::vector<migration::LaidFile>> SplitDrafts::steps_file_of(const migration::SplitResult& split,
                                                                     const migration::SplitOptions& options,
                                                                     const SplitAnswers& answers) const {
-  const std::string flags = flags_to_record(options, split, !keeps_following(answers));
+  const std::string flags = flags_to_record(options, split);
   auto file = SYZYGY_TRY(lay_out_steps(of_.directory.listing(), of_.directory.format(), of_.migration, split, flags,
                                        static_cast<migration::StepsFormat>(of_.config.steps_format)));
   if (!of_.is_stale && has_current_steps(of_.migration) &&

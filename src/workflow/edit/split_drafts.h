@@ -49,7 +49,6 @@ class SplitDrafts {
                                                                        const migration::SplitOptions& options,
                                                                        const SplitAnswers& answers) const;
   [[nodiscard]] bool keeps_first_step(const Draft& draft) const;
-  [[nodiscard]] bool keeps_following(const SplitAnswers& answers) const;
 
   SplitSubject of_;
   const std::vector<migration::Migration>& written_ = of_.directory.written();

@@ -157,7 +157,7 @@ class Questions(ProjectTest):
         released = (FIXTURES / "unasked_clients.steps").read_text()  # as 0.5.0 wrote them
         steps = author.root / "migrations/2_change.steps"
         steps.write_text(released)
-        author.must("syzygy split --bridge-renames --stage post_deploy")  # with answers, it computes the steps again
+        author.must("syzygy split")
         self.assertEqual(steps.read_text(), released)
 
     def test_a_serial_type_is_refused(self):
@@ -175,7 +175,7 @@ class BothNames(ProjectTest):
         (project.root / "syzygy.toml").write_text(SETTINGS)
         if steps:
             (project.dir / "0002_change.steps").write_text(steps)
-        self.ends(0, project.run("split", "migrations/0002_change.sql", "--bridge-renames", DATABASE_URL=""))
+        self.ends(0, project.run("split", "migrations/0002_change.sql", DATABASE_URL=""))
         self.ends(0, project.run("migrate", "--local", "--to", "0001"))
         self.ends(0, project.run("migrate", "--local", "--pre-deploy"))
         return project

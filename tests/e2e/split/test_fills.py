@@ -93,7 +93,7 @@ class InputThatStaysTest(FillTest):
         project = self.started(base=POSTS)
         released = (Path(__file__).parents[1] / "fixtures" / "unasked_fill.steps").read_text()
         (project.root / STEPS).write_text(released)
-        self.split(project, PUBLISHED, "--allow-triggers")
+        self.split(project, PUBLISHED)
         self.assertEqual((project.root / STEPS).read_text(), released)
         self.ends(0, project.run("check", "--base", "main"))
 

@@ -100,5 +100,5 @@ class ReplacedKeys(StepsTest):
         project = self.started(base=TAGS + BY_LOWER)
         (project.root / STEPS).write_text((FIXTURES / "late_equivalent_key.steps").read_text())
         change = "CREATE UNIQUE INDEX again ON tags (lower(label), board);\nDROP INDEX one_tag;\n"
-        self.split(project, change, "--database", project.env["DATABASE_URL"])
+        self.split(project, change)
         self.assertIn("step 1 create-index post_deploy", (project.root / STEPS).read_text())

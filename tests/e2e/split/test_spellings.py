@@ -167,7 +167,7 @@ class Spellings(StepsTest):
                 released = (Path(__file__).parents[1] / f"fixtures/{name}.steps").read_text()  # as 0.5.0 wrote them
                 self.assertNotEqual(self.steps(project, change), released)
                 (project.root / STEPS).write_text(released)
-                self.split(project, change, "--database", project.env["DATABASE_URL"])
+                self.ends(0, project.run("split"))
                 self.assertEqual((project.root / STEPS).read_text(), released)
 
     def test_a_merged_file_needs_no_steps_that_it_could_not_have_had(self):

@@ -106,7 +106,7 @@ class ForeignKeys(StepsTest):
         project = self.started(base=f"{BASE}INSERT INTO plans VALUES ('free');\n")
         released = (Path(__file__).parents[1] / "fixtures/verify_key.steps").read_text()  # as 0.7.0 wrote them
         (project.root / STEPS).write_text(released)
-        self.split(project, f"{KEY};\n", "--database", project.env["DATABASE_URL"])
+        self.split(project, f"{KEY};\n")
         self.assertEqual((project.root / STEPS).read_text(), released)
         self.ends(0, project.run(*LOCAL))
         self.assertEqual(project.sql(VALID), [("its_plan", True)])

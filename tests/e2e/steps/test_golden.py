@@ -46,7 +46,7 @@ class GoldenSteps(ProjectTest):
         (project.root / "syzygy.toml").write_text(SETTINGS)
         (project.root / STEPS).write_text(released)
         self.ends(0, project.run("migrate", "--local", "--to", "0001"))
-        self.ends(0, project.run("split", SOURCE, "--database", project.env["DATABASE_URL"]), "gets no row")
+        self.ends(0, project.run("split", SOURCE), "up to date")
         self.assertEqual((project.root / STEPS).read_text(), released)
 
     def test_every_recipe_and_pattern_has_one(self):

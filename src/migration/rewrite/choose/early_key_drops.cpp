@@ -122,7 +122,7 @@ class KeyDropChooser {
       return action.is<op::AddConstraint>() && action.part == key.constraint.name;
     };
     if (key.is_named && any_action_before(draft_.up.last, takes_its_name)) return false;
-    return !is_ignored(drop.statement, question) && !guards_copied_references(key) && !is_written_late(drop);
+    return !is_ignored(drop.statement, question) && !guards_copied_references(key);
   }
 
   // The references may move to a new key, which could not be validated once their parents are deleted.
@@ -144,18 +144,6 @@ class KeyDropChooser {
       }
     }
     return false;
-  }
-
-  // Steps that keep the key until the post-deploy stage may have run.
-  [[nodiscard]] bool is_written_late(const EarlyKeyDrop& drop) const {
-    const Action& own = draft_.effects[drop.statement].actions[drop.action];
-    const auto has_step = [&](Stage stage, const std::string& name) {
-      return std::ranges::any_of(draft_.options.written_steps, [&](const GeneratedStep& step) {
-        return step.up.stage == stage && has_any_name(step.up.text, {&name, 1});
-      });
-    };
-    return has_step(Stage::kPostDeploy, own.part.empty() ? own.object.name : own.part) &&
-           !has_step(Stage::kPreDeploy, drop.key.constraint.name);
   }
 
   // A required column gets the value of --default.

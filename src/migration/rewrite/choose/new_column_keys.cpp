@@ -4,8 +4,6 @@
 #include <optional>
 #include <string>
 
-#include "migration/sql/text/keywords.h"
-
 namespace syzygy::migration {
 namespace {
 
@@ -41,16 +39,9 @@ bool spares_old_code(const SplitDraft& draft, const Action& key, const std::stri
   return is_added;
 }
 
-// Old code may need the key that has this name, and steps that build it late may have run.
+// Old code may need the key that has this name.
 bool must_stay_late(const SplitDraft& draft, const Action& key) {
-  const std::string& name = key.is<op::CreateIndex>() ? key.object.name : key.part;
-  const auto builds_it_late = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPostDeploy &&
-           find_keyword(Dialect::kPostgres, step.up.text, "UNIQUE") != std::string::npos &&
-           has_any_name(step.up.text, name.empty() ? columns_of(key) : std::span(&name, 1));
-  };
-  return draft.directory.dependent(key.table(), name).has_value() ||
-         std::ranges::any_of(draft.options.written_steps, builds_it_late);
+  return draft.directory.dependent(key.table(), key.is<op::CreateIndex>() ? key.object.name : key.part).has_value();
 }
 
 bool is_early_key(const SplitDraft& draft, const Action& action, const ClassifiedAction& classified) {
@@ -70,7 +61,7 @@ bool is_early_key(const SplitDraft& draft, const Action& action, const Classifie
 
 void take_keys_of_new_columns(SplitDraft& draft) {
   // If the early key may be what has caused a refusal, it stays late, and the verdict asks about it.
-  if (draft.was_refused || !draft.options.has_new_recipes) return;
+  if (draft.was_refused) return;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {
     if (draft.answer_for(i) == Stage::kPostDeploy || draft.effects[i].is_block || draft.up.prepared.contains(i))
       continue;

@@ -10,9 +10,6 @@
 
 namespace syzygy::migration {
 
-// Earlier versions wrote this above such a key, and left it late. Their steps may have run, and so stay as they are.
-inline constexpr std::string_view kLateKeyOfNewColumn = "-- syzygy:ignore late-unique because the column is new\n";
-
 // Changes SplitDraft::classified.
 void take_keys_of_new_columns(SplitDraft& draft);
 

@@ -108,7 +108,7 @@ class TransactionSplitter {
     part.id = migration_.id;
     part.schema = migration_.schema;
     part.up.path = migration_.up.path;
-    if (options_.keeps_authors_intent) part.up.stage = migration_.up.stage;
+    part.up.stage = migration_.up.stage;
     for (std::size_t i = first; i < end; ++i) part.up.text += chunks_.statements[i].text();
     part.up.text.erase(0, part.up.text.find_first_not_of('\n'));
     const std::string& lead = chunks_.statements[first].before;

@@ -99,15 +99,11 @@ bool belongs_to_late_trigger(const Context& context) {
   return false;
 }
 
-// A new table is pre-deploy, but a copy into it sees all of old code's writes only after the deployment. Steps that
-// copy early may have run.
+// A new table is pre-deploy, but a copy into it sees all of old code's writes only after the deployment.
 bool is_copy_wanted_late(const Context& context) {
   const Action& copy = context.analysis.actions.front();
-  const auto copies_early = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(context.statement);
-  };
   return copy.is<op::Insert>() && reads_rows(copy) && context.options.answers.contains(context.line()) &&
-         context.answer == Stage::kPostDeploy && std::ranges::none_of(context.options.written_steps, copies_early);
+         context.answer == Stage::kPostDeploy;
 }
 
 // The piece of a statement that no recipe changes.

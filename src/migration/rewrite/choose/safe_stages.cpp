@@ -19,11 +19,6 @@ struct Proof {
   Use use = Use::kInUse;
 };
 
-// The steps of 0.7.0 build any other equivalent key after the deployment, such as LOWER(label) beside lower(label).
-bool are_spelled_alike(const KnownIndex& a, const KnownIndex& b) {
-  return a.body == b.body || (compares_plain_columns(a) && compares_plain_columns(b));
-}
-
 class SafeStages {
  public:
   explicit SafeStages(SplitDraft& draft) : draft_(draft), unreleased_(draft.options.unreleased) {}
@@ -119,9 +114,7 @@ class SafeStages {
       return std::nullopt;
     }
     const auto key = key_added_by(action);
-    const auto is_equivalent = [&](const KnownIndex& old) {
-      return key && reject_same_rows(old, *key) && (draft_.options.compares_keys || are_spelled_alike(old, *key));
-    };
+    const auto is_equivalent = [&](const KnownIndex& old) { return key && reject_same_rows(old, *key); };
     if (std::ranges::any_of(unique_keys_of(draft_.schema, table), is_equivalent))
       return Proof{describe(table) + " has an equivalent key, so the new one is built before the deployment"};
     return of_new_columns(action);

@@ -1,9 +1,7 @@
 #include "migration/rewrite/choose/spelling.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "base/text.h"
 #include "migration/rewrite/choose/restate.h"
 #include "migration/schema/search_path.h"
 
@@ -11,7 +9,7 @@ namespace syzygy::migration {
 namespace {
 
 Respelling respelling_of(const Migration& migration, const Schema& before, const SplitOptions& options) {
-  if (options.dialect != Dialect::kPostgres || options.organize || !options.has_new_recipes) return Respelling::kNone;
+  if (options.dialect != Dialect::kPostgres || options.organize) return Respelling::kNone;
   auto up = read_half(options.dialect, migration.up);
   if (!up || up->last - up->first > kSplitStatementsMax) return Respelling::kNone;
   SplitDraft draft{migration, before, options.catalogue != nullptr ? *options.catalogue : before, options,
@@ -20,26 +18,15 @@ Respelling respelling_of(const Migration& migration, const Schema& before, const
   return try_spellings(draft);
 }
 
-// Greater for the result that has more of the existing steps, and then for the one with fewer others.
-std::pair<std::ptrdiff_t, std::ptrdiff_t> likeness_to_written(const Result<SplitResult>& split,
-                                                              const SplitOptions& options) {
-  if (!split) return {};
-  const std::ptrdiff_t kept = std::ranges::count_if(
-      split->parts, [&](const SplitPart& part) { return options.has_written(trim(part.up, "\n")); });
-  return {kept, kept == 0 ? 0 : kept - std::ssize(split->parts)};
-}
-
 bool has_answer(const Error& refusal) {
   return refusal.reason.ends_with("_NEEDED") || refusal.metadata.contains("flag");
 }
 
-bool prefers_plain(const Result<SplitResult>& plain, const Result<SplitResult>& written, Respelling respelling,
-                   const SplitOptions& options) {
+bool prefers_plain(const Result<SplitResult>& plain, const Result<SplitResult>& written, Respelling respelling) {
   if (!written) {
     if (plain || respelling == Respelling::kChanges) return true;
     return has_answer(plain.error()) && !has_answer(written.error());
   }
-  if (likeness_to_written(written, options) > likeness_to_written(plain, options)) return false;
   if (!plain) return has_answer(plain.error());
   // What runs in one transaction anyway gains nothing from steps.
   return !written->parts.empty() || plain->parts.size() > 1 ||
@@ -56,7 +43,7 @@ Result<SplitResult> in_best_spelling(const Migration& migration, const Schema& b
   if (respelling == Respelling::kNone || (respelling == Respelling::kSeparates && written)) return written;
   options.is_respelled = true;
   auto plain = split(options);
-  return prefers_plain(plain, written, respelling, options) ? std::move(plain) : std::move(written);
+  return prefers_plain(plain, written, respelling) ? std::move(plain) : std::move(written);
 }
 
 }  // namespace syzygy::migration

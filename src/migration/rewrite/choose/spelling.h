@@ -1,7 +1,7 @@
 // spelling.h - splits a migration in the same way however its framework has spelled it.
 //
 // The patterns of kSpellings write the plain spelling. The statements stay as they are written where that changes
-// nothing, and where existing steps were made from them. Pure.
+// nothing. Pure.
 #pragma once
 
 #include <functional>

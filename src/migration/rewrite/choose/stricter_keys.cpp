@@ -3,7 +3,7 @@
 namespace syzygy::migration {
 
 void postpone_stricter_keys(SplitDraft& draft) {
-  if (!draft.options.compares_keys || draft.options.stages.new_constraint != Stage::kPostDeploy) return;
+  if (draft.options.stages.new_constraint != Stage::kPostDeploy) return;
   for (ClassifiedStatement& statement : draft.classified) {
     for (ClassifiedAction& action : statement.actions) {
       if (!action.may_be_stricter || action.classification.verdict != Verdict::kPreDeploy) continue;

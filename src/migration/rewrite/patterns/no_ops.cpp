@@ -52,9 +52,7 @@ bool is_resolved_when_set(const std::string& value) {
 
 class NoOpFinder {
  public:
-  // `as_released`: it finds exactly what 0.5.0 did.
-  NoOpFinder(const SplitDraft& draft, Schema schema, bool as_released)
-      : draft_(draft), schema_(std::move(schema)), as_released_(as_released) {}
+  NoOpFinder(const SplitDraft& draft, Schema schema) : draft_(draft), schema_(std::move(schema)) {}
 
   std::vector<bool> find(const std::vector<Restated>& statements) && {
     is_no_op_.assign(statements.size(), false);
@@ -80,12 +78,11 @@ class NoOpFinder {
       return attribute_set_by(action) || runs_unknown_code(action) || action.is<op::AddColumn, op::Rename>();
     };
     return has_unknown_effects(analysis.actions.front()) ||
-           (!as_released_ && analysis.is_block && std::ranges::any_of(analysis.actions, may_alter));
+           (analysis.is_block && std::ranges::any_of(analysis.actions, may_alter));
   }
 
   // Partitions have their parent's types, and get a new column with its whole definition.
   [[nodiscard]] bool is_same_in_children(const Action& action) const {
-    if (as_released_) return false;
     if (action.is<op::AlterColumnType>()) return true;
     const auto may_set_apart = [&](const Action& other) {
       return other.is<op::Attach, op::CreatePartition, op::CreateChildTable>() ||
@@ -109,7 +106,7 @@ class NoOpFinder {
 
   // Empty if it has none, or if that is not known.
   [[nodiscard]] std::string current_default(const Action& action, const KnownColumn& column) const {
-    if (as_released_ || has_rebound_names_ || !column.has_default) return {};
+    if (has_rebound_names_ || !column.has_default) return {};
     const auto given = defaults_.find(apart_key(action.object, action.part));
     if (given != defaults_.end()) return given->second;
     const bool has_history = schema_.use_of(action.object) == Use::kInUse && !schema_.is_renamed(action.object);
@@ -129,26 +126,13 @@ class NoOpFinder {
     if (action.is<op::DropDefault>()) {
       const bool is_domain = schema_.stored_as(column.type) != column.type;
       const bool sets_null = !written_default(statement.statement.text, action).empty();
-      return !column.has_default && (as_released_ || (sets_null ? defaults_to_null(schema_, column.type) : !is_domain));
+      return !column.has_default && (sets_null ? defaults_to_null(schema_, column.type) : !is_domain);
     }
     const auto* const changed = action.as<op::AlterColumnType>();
     if (changed == nullptr || changed->converts || !changed->casts.empty()) return false;
-    const bool hides_modifiers = !as_released_ && changed->type.contains("...");  // geometry(Point, 4326)
+    const bool hides_modifiers = changed->type.contains("...");  // geometry(Point, 4326)
     return changed->type == column.type && !hides_modifiers &&
            column.collation.value_or(changed->collation) == changed->collation;  // the catalog omits it
-  }
-
-  // Steps that were written with the fill may have begun to run.
-  [[nodiscard]] bool has_written_fill(const std::string& column) const {
-    const auto fills = [&](const Statement& statement) {
-      const Analysis analysis = analyze_statement(Dialect::kPostgres, statement.text);
-      const auto* const update = analysis.actions.front().as<op::Update>();
-      return update != nullptr && update->fills_nulls == column;
-    };
-    return std::ranges::any_of(draft_.options.written_steps, [&](const GeneratedStep& step) {
-      const auto statements = statements_of(Dialect::kPostgres, step.up);
-      return statements && std::ranges::any_of(*statements, fills);
-    });
   }
 
   // Whether the statement fills the NULLs for the next one, a SET NOT NULL that changes nothing. The guard of that one
@@ -158,7 +142,7 @@ class NoOpFinder {
     const Action& required = statements[index + 1].analysis.actions.front();
     const Action& action = fill.analysis.actions.front();
     const auto* const update = action.as<op::Update>();
-    if (as_released_ || update == nullptr || !required.is<op::SetNotNull>() || fill.analysis.actions.size() > 1 ||
+    if (update == nullptr || !required.is<op::SetNotNull>() || fill.analysis.actions.size() > 1 ||
         !same_object(action.object, required.object) || update->fills_nulls != required.part || update->reads_rows)
       return false;
     const auto relaxes = [&](const Action& other) {
@@ -167,7 +151,7 @@ class NoOpFinder {
     const KnownColumn* column = schema_.column(required.object, required.part);
     // A composite value IS NULL if all its fields are.
     const bool may_be_composite = column == nullptr || schema_.exists(type_named(column->type));
-    return !may_be_composite && !any_action(statements, relaxes) && !has_written_fill(required.part) &&
+    return !may_be_composite && !any_action(statements, relaxes) &&
            match_sql(fill.statement.text, "UPDATE {table} SET {column} = {value} WHERE {column} IS NULL");
   }
 
@@ -207,7 +191,6 @@ class NoOpFinder {
 
   const SplitDraft& draft_;
   Schema schema_;
-  bool as_released_;
   bool has_rebound_names_ = false;
   std::vector<bool> is_no_op_;
   // All by apart_key().
@@ -216,12 +199,11 @@ class NoOpFinder {
   std::map<std::string, std::string> defaults_;  // that the migration has changed
 };
 
-std::vector<bool> find_no_ops(const SplitDraft& draft, const std::vector<Restated>& statements, PatternReport& report,
-                              bool as_released) {
+std::vector<bool> find_no_ops(const SplitDraft& draft, const std::vector<Restated>& statements, PatternReport& report) {
   if (!any_action(statements, [](const Action& action) { return attribute_set_by(action).has_value(); })) return {};
-  std::vector<bool> is_no_op = NoOpFinder(draft, draft.directory, as_released).find(statements);
+  std::vector<bool> is_no_op = NoOpFinder(draft, draft.directory).find(statements);
   if (draft.options.catalogue == nullptr) return is_no_op;
-  const std::vector<bool> in_database = NoOpFinder(draft, draft.schema, as_released).find(statements);
+  const std::vector<bool> in_database = NoOpFinder(draft, draft.schema).find(statements);
   for (std::size_t i = 0; i < statements.size(); ++i) {
     if (is_no_op[i] && !in_database[i]) report.decline(statements[i], "the column differs in the database");
     is_no_op[i] = is_no_op[i] && in_database[i];
@@ -355,7 +337,7 @@ void remove_statements(std::vector<Restated>& statements, const std::vector<bool
 }
 
 Result<bool> guard_no_ops(const SplitDraft& draft, std::vector<Restated>& statements, PatternReport& report) {
-  std::vector<bool> is_no_op = find_no_ops(draft, statements, report, false);
+  std::vector<bool> is_no_op = find_no_ops(draft, statements, report);
   keep_not_null_of_new_keys(statements, is_no_op);
   if (std::ranges::count(is_no_op, true) == 0) return false;
   std::vector<Restated> guards;
@@ -377,24 +359,11 @@ Result<bool> guard_no_ops(const SplitDraft& draft, std::vector<Restated>& statem
   return true;
 }
 
-Result<bool> remove_no_ops_as_released(const SplitDraft& draft, std::vector<Restated>& statements,
-                                       PatternReport& report) {
-  const SplitOptions& options = draft.options;
-  if (options.is_respelled) return false;
-  const std::vector<bool> is_no_op = find_no_ops(draft, statements, report, true);
-  if (options.has_new_recipes && options.written_steps.empty()) return false;
-  if (std::ranges::count(is_no_op, true) == 0 || std::ranges::count(is_no_op, false) == 0) return false;
-  remove_statements(statements, is_no_op);
-  report.notes.emplace_back(kNoOpsNote);
-  return true;
-}
-
-constexpr std::string_view kNoOpsPurpose = "leave out the statements that change nothing";
-
 }  // namespace
 
-const Pattern kNoOps{.purpose = kNoOpsPurpose, .apply = guard_no_ops, .removes = true, .reorders = true};
-const Pattern kReleasedNoOps{
-    .purpose = kNoOpsPurpose, .apply = remove_no_ops_as_released, .removes = true, .is_last_resort = true};
+const Pattern kNoOps{.purpose = "leave out the statements that change nothing",
+                     .apply = guard_no_ops,
+                     .removes = true,
+                     .reorders = true};
 
 }  // namespace syzygy::migration

@@ -7,9 +7,9 @@
 
 namespace syzygy::migration {
 
-extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kKeyIndexDrops, kReleasedNoOps,
-    kGuardedBlocks, kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes,
-    kPostponedRenames, kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
+extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kKeyIndexDrops, kGuardedBlocks,
+    kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes, kPostponedRenames,
+    kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
 
 // These run first, and write what frameworks spell in different ways in one way. See choose/spelling.h.
 inline constexpr std::array kSpellings = {
@@ -21,7 +21,6 @@ inline constexpr std::array kSpellings = {
 };
 
 inline constexpr std::array kPatterns = {
-    &kReleasedNoOps,       // without a guard, as in the steps of 0.5.0
     &kGuardedBlocks,       // DO blocks that only test for existence
     &kConditionalColumns,  // ADD COLUMN IF NOT EXISTS
     &kConditionalTables,   // CREATE TABLE IF NOT EXISTS

@@ -41,12 +41,12 @@ const Action* index_built_on(const ObjectName& table, const Restated& one) {
 }
 
 // Whether the statement drops a function or type that the index names, or an extension, which it need not name.
-bool drops_what_it_uses(const SplitDraft& draft, const Dependent& index, const Restated& one) {
-  return draft.options.orders_removals && std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
-           if (!action.is<op::Drop>() || is_relation(action.object.kind)) return false;
-           const auto is_dropped = [&](const ObjectName& used) { return same_object(used, action.object); };
-           return drops(action, ObjectKind::kExtension) || std::ranges::any_of(objects_named_by(index), is_dropped);
-         });
+bool drops_what_it_uses(const Dependent& index, const Restated& one) {
+  return std::ranges::any_of(one.analysis.actions, [&](const Action& action) {
+    if (!action.is<op::Drop>() || is_relation(action.object.kind)) return false;
+    const auto is_dropped = [&](const ObjectName& used) { return same_object(used, action.object); };
+    return drops(action, ObjectKind::kExtension) || std::ranges::any_of(objects_named_by(index), is_dropped);
+  });
 }
 
 // Whether the statement may work only without the old index, or takes that away with a column.
@@ -180,8 +180,8 @@ bool has_answer(const SplitDraft& draft, const Restated& one, Stage stage) {
 
 // Whether the author wants both keys between the stages. As written, the new one would wait for the old one's name.
 bool keeps_both_keys(const SplitDraft& draft, const Restated& drop, const Restated& create) {
-  return draft.options.compares_keys && key_added_by(create.analysis.actions.front()) &&
-         has_answer(draft, drop, Stage::kPostDeploy) && has_answer(draft, create, Stage::kPreDeploy);
+  return key_added_by(create.analysis.actions.front()) && has_answer(draft, drop, Stage::kPostDeploy) &&
+         has_answer(draft, create, Stage::kPreDeploy);
 }
 
 Result<void> ask_about_uniqueness(const SplitDraft& draft, const Dependent& old, const Restated& drop,
@@ -270,12 +270,10 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
     report.decline(*drop, std::move(why));
     return false;
   };
-  const auto user = std::find_if(drop + 1, create, [&](const Restated& one) {
-    return needs_absence(old, one) || drops_what_it_uses(draft, old, one);
-  });
+  const auto user = std::find_if(
+      drop + 1, create, [&](const Restated& one) { return needs_absence(old, one) || drops_what_it_uses(old, one); });
   const bool has_rename = any_action(statements, [](const Action& action) { return action.is<op::RenameColumn>(); });
-  const bool loses_input =
-      std::any_of(drop, create, [&](const Restated& one) { return drops_what_it_uses(draft, old, one); });
+  const bool loses_input = std::any_of(drop, create, [&](const Restated& one) { return drops_what_it_uses(old, one); });
   if (user != create && !has_rename && !loses_input && is_recreated_needlessly(draft.schema, old, {drop, create + 1})) {
     report.decisions.push_back("index " + old.name + " is kept, because its definition does not change");
     statements.erase(create);
@@ -283,7 +281,7 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
     return true;
   }
   if (user != create) return decline(line_of(*user) + " may need the old one to be gone");
-  const auto earlier = std::span(statements).first(draft.options.orders_removals ? position : 0);
+  const auto earlier = std::span(statements).first(position);
   if (may_serve_foreign_key(draft.schema, old, earlier)) return decline("a foreign key uses the old one");
   const auto aside = built_aside(draft, old, *create, made_name({"syzygy_new", old.name}));
   if (!aside) return decline("it cannot be built under another name");
@@ -301,7 +299,7 @@ Result<bool> swap_index(const SplitDraft& draft, std::vector<Restated>& statemen
   change_text(draft, *create, aside->index);
   *drop = std::move(swap);
   std::rotate(drop, drop + 1, std::find_if(create + 1, statements.end(), [&](const Restated& one) {
-                return needs_swap(old, *create, one) || drops_what_it_uses(draft, old, one);
+                return needs_swap(old, *create, one) || drops_what_it_uses(old, one);
               }));
   report.decisions.push_back("index " + old.name + " stays until its new version is swapped in, after the deployment");
   return true;

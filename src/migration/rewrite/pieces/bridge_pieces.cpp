@@ -76,14 +76,9 @@ bool fires_triggers_anyway(const Context& context) {
          !may_change_inputs(context, action);
 }
 
-// In steps that may have run, --allow-triggers has accepted only the triggers that split knew.
-bool accepts_any_trigger(const SplitOptions& options) {
-  return options.allow_triggers && !options.has_written(kUnacceptedTrigger);
-}
-
 // Whether the steps must work on a table that has UPDATE triggers.
 bool expects_triggers(const Context& context, const ObjectName& table) {
-  return accepts_any_trigger(context.options) || !update_triggers(context.schema, table).empty();
+  return context.options.allow_triggers || !update_triggers(context.schema, table).empty();
 }
 
 Result<Tolerated> tolerate_triggers(const Context& context, const Preconditions& preconditions,
@@ -191,7 +186,7 @@ Result<std::string> guard_for(const Context& context, const Preconditions& preco
   auto tolerated = SYZYGY_TRY(tolerate_triggers(context, preconditions, what));
   SYZYGY_TRY(check_publications(context, preconditions, what));
   tolerated.publications = context.options.allow_published;
-  tolerated.any_trigger = accepts_any_trigger(context.options);
+  tolerated.any_trigger = context.options.allow_triggers;
   return guard_sql(preconditions, tolerated);
 }
 

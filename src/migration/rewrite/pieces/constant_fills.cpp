@@ -31,12 +31,7 @@ struct FillSite {
 };
 
 bool accepts_lock(const FillSite& site) {
-  const auto runs_it_whole = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy && !step.up.no_transaction &&
-           step.up.text.contains(site.statements[site.index].text);
-  };
-  return !site.options.batches_constants || std::ranges::any_of(site.options.written_steps, runs_it_whole) ||
-         accepts_whole_run(site.statements, site.index);
+  return !site.options.batches_constants || accepts_whole_run(site.statements, site.index);
 }
 
 // Old code inserts rows between the batches and the next statement, which may expect the value in every row.

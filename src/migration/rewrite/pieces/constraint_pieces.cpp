@@ -6,21 +6,9 @@
 #include <vector>
 
 #include "migration/rewrite/sql/action_undo.h"
-#include "migration/sql/generated/split_output.h"
 
 namespace syzygy::migration::recipes {
 namespace {
-
-// The validation of that constraint in the existing steps. `name` is as SQL spells it.
-std::optional<Validation> written_validation(const Context& context, const std::string& name) {
-  for (const GeneratedStep& step : context.options.written_steps) {
-    if (!step.up.text.contains(name)) continue;  // otherwise each constraint would parse every step
-    for (const Statement& statement : statements_of(Dialect::kPostgres, step.up).value_or(std::vector<Statement>{})) {
-      if (auto validation = read_validation(statement.text); validation && validation->name == name) return validation;
-    }
-  }
-  return std::nullopt;
-}
 
 // Whether another constraint has that name until the migration drops or renames it.
 bool reuses_name(const Context& context, const Action& action, const std::string& name) {
@@ -72,14 +60,7 @@ Stage stage_of_unique(const Context& context, const ClassifiedAction& classified
 }
 
 bool is_foreign_key_wanted_early(const Context& context, const Action& key) {
-  if (constraint_kind(key) != ConstraintKind::kForeignKey || context.answer != Stage::kPreDeploy) return false;
-  // Earlier versions left the key late despite that answer. Their steps may have run, and only an action needs it.
-  const auto has_ignored_answer = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPostDeploy && step.up.text.contains("FOREIGN KEY") &&
-           split_answer_of(Dialect::kPostgres, step.up.text) == Stage::kPreDeploy;
-  };
-  return key.get<op::AddConstraint>().has_action ||
-         std::ranges::none_of(context.options.written_steps, has_ignored_answer);
+  return constraint_kind(key) == ConstraintKind::kForeignKey && context.answer == Stage::kPreDeploy;
 }
 
 std::unexpected<Error> refuse_recreated(const Context& context, const Action& index) {
@@ -111,20 +92,10 @@ Piece key_index_piece(const Context& context, Stage stage, std::size_t step, con
   return index;
 }
 
-bool can_verify(const Context& context, const Apart& constraint) {
-  if (constraint.kind != ConstraintKind::kForeignKey) return constraint.check.has_value();
-  // Steps that add the key in one transaction, and validate it in the next, may have run.
-  const std::string name = sql_name(constraint.name);
-  const bool is_written =
-      context.options.has_written("VALIDATE CONSTRAINT " + name + ";") && !written_validation(context, name);
-  return constraint.check && context.options.has_new_recipes && !is_written;
-}
-
 void append_verified(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check) {
   const std::string name = sql_name(check.name);
   const std::string pending = constraint_name(action, check.name, "pending");
   const bool is_key = check.kind == ConstraintKind::kForeignKey;
-  const std::optional<Validation> written = written_validation(context, sql_name(pending));  // it may have run
   const Validation validation{.table = check.check->table,
                               .name = sql_name(pending),
                               .check = check.check->condition,
@@ -132,8 +103,8 @@ void append_verified(const Context& context, Pieces& pieces, Stage stage, const 
                                       ", and the application can still write. Correct the rows that violate it, then "
                                       "rerun the migration.",
                               .is_foreign_key = is_key,
-                              .replaces = !is_key || (written && written->replaces)};
-  if (is_key && !written && !reuses_name(context, action, check.name)) {
+                              .replaces = !is_key};
+  if (is_key && !reuses_name(context, action, check.name)) {
     pieces.push_back(named_key_piece(context, stage, action, check, validation));
     return;
   }

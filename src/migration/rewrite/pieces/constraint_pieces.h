@@ -30,11 +30,9 @@ Piece validate_piece(const Context& context, Stage stage, std::size_t step, cons
 Piece key_index_piece(const Context& context, Stage stage, std::size_t step, const Action& action,
                       const UniqueApart& key);
 
-// Whether append_verified() can add it. Otherwise it is added NOT VALID, and stays if its validation fails.
-bool can_verify(const Context& context, const Apart& constraint);
 // A CHECK or foreign key that existing rows may violate. It is validated under a temporary name, so that a failure can
 // drop it without touching a constraint that it replaces. The rename takes ACCESS EXCLUSIVE, which ADD FOREIGN KEY does
-// not, so a key whose name is free gets that at once. REQUIRES: can_verify().
+// not, so a key whose name is free gets that at once. REQUIRES: Apart::check is set.
 void append_verified(const Context& context, Pieces& pieces, Stage stage, const Action& action, const Apart& check);
 // SET NOT NULL after the deployment, without a scan under its lock, by validating a CHECK first.
 void append_not_null(const Context& context, Pieces& pieces, const Action& action);

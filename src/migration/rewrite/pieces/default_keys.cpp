@@ -54,9 +54,9 @@ std::string accepted_defaults(const Context& context, const Action& column) {
 }
 
 Result<void> check_default_against_keys(const Context& context, const Action& column, const std::string& given) {
-  // With that stage, a dropped column's key goes before the deployment. Written steps may have run.
+  // With that stage, a dropped column's key goes before the deployment.
   const bool drops_keys_early = column.is<op::DropColumn>() && context.answer == Stage::kPreDeploy;
-  if (drops_keys_early || context.options.has_written("DEFAULT " + given)) return {};
+  if (drops_keys_early) return {};
   const Analysis probe = analyze_statement(Dialect::kPostgres, "ALTER TABLE t ALTER c SET DEFAULT " + given);
   const auto* const value = probe.actions.front().as<op::SetDefault>();
   if (value == nullptr || value->constant.empty()) return {};

@@ -160,9 +160,7 @@ Derivation derivation_of(const Context& context, const Added& added, const std::
     if (known != nullptr && !known->has_default) derivation.witnesses.push_back(field_name(input));
   }
   const bool follows_staying = !staying.names.empty() && staying.mode == FillMode::kFollow;
-  // The steps of 0.5.0 keep every written value. They may have run, so they must keep their text.
-  const bool has_released_trigger = context.options.has_written(decide_on_update(derivation));
-  derivation.always_follows = follows_staying && derivation.dropped.empty() && !has_released_trigger;
+  derivation.always_follows = follows_staying && derivation.dropped.empty();
   if (follows_staying && !derivation.always_follows) {
     context.note(fmt::format("once new code has written column {} of a row, old code's changes to {} do not reach it",
                              name, fmt::join(staying.names, ", ")));
@@ -213,13 +211,8 @@ void note_constraints(const Context& context, const Added& added) {
   }
 }
 
-// 0.4.0 described every mode alike. A step that may have run must keep its text, because that is in its checksum.
-const char* summary_of_trigger(const Context& context, const Bridge& bridge, FillMode mode) {
-  const auto has_earlier_summary = [&](const GeneratedStep& step) {
-    return step.up.text.contains(bridge.body) && step.up.text.contains(" on every write");
-  };
-  if (mode == FillMode::kFollow || std::ranges::any_of(context.options.written_steps, has_earlier_summary))
-    return "compute {} on every write";
+const char* summary_of_trigger(FillMode mode) {
+  if (mode == FillMode::kFollow) return "compute {} on every write";
   return mode == FillMode::kOnce ? "compute {} once for each row" : "compute {} once for each existing row";
 }
 
@@ -373,8 +366,7 @@ Replacement derive_column(const Context& context, const Action& action, const st
                              : column + " IS NOT NULL",
       bridge.table, bridge.backfill, bridge.condition);
 
-  const char* computes =
-      summary_of_trigger(context, bridge, kept.size() < conversion.columns.size() ? FillMode::kFollow : staying.mode);
+  const char* computes = summary_of_trigger(kept.size() < conversion.columns.size() ? FillMode::kFollow : staying.mode);
   // After a revert, the values in the column are final.
   return computing_pieces(context, action, preconditions, guard, std::move(bridge),
                           {.columns = {computed},

@@ -89,14 +89,6 @@ void add_lookup_trigger(const Context& context, const std::string& column, const
   const std::string trigger = trigger_name('~', update, column, "lookup");
   const std::string table = context.table_of(update);
   const SplitOptions& options = context.options;
-  const bool has_written_requirement = !context.is_required_later(update.object, column) ||
-                                       options.has_written(constraint_name(update, column, "not_null"));
-  const bool has_written_fill = std::ranges::any_of(options.written_steps, [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(context.statement);
-  });
-  if (has_written_fill && has_written_requirement && !options.has_written(function))
-    return;  // those steps may have run
-
   const std::string create =
       fmt::format(kLookupTrigger, fmt::arg("function", function), fmt::arg("column", field_name(column)),
                   fmt::arg("query", query), fmt::arg("trigger", trigger), fmt::arg("table", table));

@@ -80,18 +80,6 @@ Pieces repeats_of(const Context& context, const std::vector<EarlyFill>& fills) {
   return repeats;
 }
 
-// Steps that have this migration's own fill and its NOT NULL, but no repeat, may have run.
-bool predates_repeats(const Context& context, const Action& required, const EarlyFill& fill) {
-  const auto has = [&](Stage stage, const std::string& text) {
-    return std::ranges::any_of(context.options.written_steps, [&](const GeneratedStep& step) {
-      return step.up.stage == stage && step.up.text.contains(text);
-    });
-  };
-  return has(Stage::kPreDeploy, fill.statement) &&
-         has(Stage::kPostDeploy, constraint_name(required, required.part, "not_null")) &&
-         !has(Stage::kPostDeploy, sql_name(required.part) + " IS NULL");
-}
-
 std::unexpected<Error> ask_about_lost_fill(const Context& context, const Action& required) {
   return context.ask(
       "expects a value in " + described(required) +
@@ -150,7 +138,7 @@ void note_unfinished_fill(const Context& context, const Pieces& pieces) {
 
 Result<Pieces> finish_fills(const Context& context, const Action& required) {
   const std::vector<EarlyFill> fills = early_fills_of(context, required);
-  if (fills.empty() || predates_repeats(context, required, fills.back())) return Pieces{};
+  if (fills.empty()) return Pieces{};
   if (!context.memory.finished.insert(apart_key(required.object, required.part)).second) return Pieces{};
   if (!std::ranges::all_of(fills, &EarlyFill::can_repeat)) {
     const KnownColumn* column = context.schema.column(required.object, required.part);

@@ -41,7 +41,7 @@ Result<void> append_constraints(const Context& context, Pieces& pieces, Stage st
     const Undo undo = constraint_removal(action.object, apart.name, apart.kind);
     const bool is_wanted_early =
         stage == Stage::kPostDeploy && is_foreign_key_wanted_early(context, parts_of(action)[i]);
-    if (stage == Stage::kPostDeploy && can_verify(context, apart)) {
+    if (stage == Stage::kPostDeploy && apart.check) {
       const std::size_t first = pieces.size();
       append_verified(context, pieces, is_wanted_early ? Stage::kPreDeploy : stage, action, apart);
       for (std::size_t added = first; is_wanted_early && added < pieces.size(); ++added) pieces[added].step += step;

@@ -24,7 +24,6 @@ bool may_replace_key_late(const Context& context, const Action& key, const std::
 
 // Whether an earlier statement drops, after the deployment, the key that a foreign key to these columns binds to.
 bool is_key_dropped_late(const Context& context, const ObjectName& table, const std::vector<std::string>& columns) {
-  if (!context.options.orders_removals) return false;
   const auto drops_referenced_key = [&](const Action& drop) {
     const auto dropped = key_dropped_by(drop, context.initial);
     if (!dropped || !same_object(table, dropped->table)) return false;
@@ -84,16 +83,11 @@ bool covers_filled_column(const Context& context, const Action& action) {
 }
 
 // Every row satisfies a CHECK that only loosens another, and a post-deploy step would rule out a rollback for nothing.
-// Steps that are already written may have run, so they keep their stage.
-bool validates_early(const Context& context, const Action& action, const std::string& name) {
+bool validates_early(const Context& context, const Action& action) {
   const auto is_added = [&](const std::string& column) {
     return context.added_column(action.object, column) != nullptr;
   };
-  const auto validates_late = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPostDeploy && step.up.text.contains("VALIDATE CONSTRAINT " + sql_name(name));
-  };
-  return constraint_kind(action) == ConstraintKind::kCheck && std::ranges::none_of(columns_of(action), is_added) &&
-         std::ranges::none_of(context.options.written_steps, validates_late);
+  return constraint_kind(action) == ConstraintKind::kCheck && std::ranges::none_of(columns_of(action), is_added);
 }
 
 bool adds_check_or_foreign_key(const Context& context, const Action& action, const ClassifiedAction& classified) {
@@ -125,13 +119,13 @@ Replacement add_constraint(const Context& context, const Action& action, const C
     return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
   }
   const bool is_swapped = stage == Stage::kPostDeploy && goes_with_referenced_key(context, action, name);
-  if (!on_new_column && can_verify(context, *apart) && !restates_key(context, action) && !is_swapped) {
+  if (!on_new_column && apart->check && !restates_key(context, action) && !is_swapped) {
     Pieces pieces;
     append_verified(context, pieces, stage, action, *apart);
     return pieces;
   }
-  const bool later = on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy &&
-                     !validates_early(context, action, apart->name);
+  const bool later =
+      on_new_column && context.options.stages.new_constraint == Stage::kPostDeploy && !validates_early(context, action);
   return Pieces{principal_piece(stage, 0, apart->sql),
                 validate_piece(context, later ? Stage::kPostDeploy : stage, later ? 0 : 1, action, apart->name)};
 }

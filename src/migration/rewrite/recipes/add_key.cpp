@@ -38,8 +38,8 @@ $syzygy$)",
 // author asks for that with the statement's own answer.
 bool is_index_wanted_early(const Context& context, const ClassifiedAction& classified) {
   const auto answer = context.options.answers.find(context.line());
-  return context.options.compares_keys && !classified.prepared && answer != context.options.answers.end() &&
-         answer->second.settles_keys && context.answer == Stage::kPreDeploy;
+  return !classified.prepared && answer != context.options.answers.end() && answer->second.settles_keys &&
+         context.answer == Stage::kPreDeploy;
 }
 
 // A concurrent index, and the constraint that takes it.

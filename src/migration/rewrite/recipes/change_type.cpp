@@ -79,19 +79,6 @@ Fix new_column_fix(const Context& context, const Action& action) {
 
 std::string converted_copy_of(const Action& action) { return made_name({action.part, "syzygy_new"}); }
 
-// Released versions widened every integer before the deployment, without a question. Their steps stay as they are.
-bool has_unasked_early_swap(const Context& context, const Action& action) {
-  const std::string copy = sql_name(converted_copy_of(action));
-  const std::string alter = "ALTER TABLE " + context.table_of(action);
-  const auto swaps_unasked = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(alter + " RENAME COLUMN " + copy) &&
-           split_answer_of(Dialect::kPostgres, step.up.text) != Stage::kPreDeploy;
-  };
-  const std::string type = type_of(context.statement, action.position).value_or(ColumnType{}).name;
-  return context.options.has_written(alter + " ADD COLUMN " + copy + " " + type) &&
-         std::ranges::any_of(context.options.written_steps, swaps_unasked);
-}
-
 std::unexpected<Error> ask_about_strings(const Context& context, const Action& action, std::string problem) {
   return context.ask(
       std::move(problem),
@@ -111,7 +98,7 @@ Result<Stage> stage_of_swap(const Context& context, const Action& action) {
   const std::string from = known != nullptr ? known->type : "";
   const std::string strings = string_warning(context.options.orm, context.schema, from, changed.type);
   const bool is_wider = !changed.converts && is_wider_in_family(context.schema, from, changed.type);
-  if (is_wider && (strings.empty() || has_unasked_early_swap(context, action))) return Stage::kPreDeploy;
+  if (is_wider && strings.empty()) return Stage::kPreDeploy;
   const bool keeps_values = !changed.converts && !type_change(context.schema, from, changed.type).narrows;
   if (keeps_values && context.answer == Stage::kPreDeploy) return Stage::kPreDeploy;
 

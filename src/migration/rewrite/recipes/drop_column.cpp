@@ -85,15 +85,9 @@ bool old_code_rejects_null(const SplitOptions& options, const KnownColumn& colum
   return (is_expected && !facts.is_language) || options.rejects_null.value_or(is_expected);
 }
 
-// Whether the steps file already leaves NULL in the column until `drop`. Released versions asked fewer projects.
-bool has_written_null(const Context& context, const Action& action, const Piece& drop) {
-  return context.options.has_written(context.alter_column(action) + " DROP NOT NULL") &&
-         context.options.has_written(drop.text.empty() ? context.statement : drop.text);
-}
-
 // Old code will read NULL from the required column. That is a question if it would fail then.
-Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column, const Piece& drop) {
-  if (old_code_rejects_null(context.options, column) && !has_written_null(context, action, drop)) {
+Result<void> announce_null(const Context& context, const Action& action, const KnownColumn& column) {
+  if (old_code_rejects_null(context.options, column)) {
     const std::string_view library = facts_of(context.options.orm).name;
     return ask_for_default(
         context, action,
@@ -135,7 +129,7 @@ Replacement drop_column(const Context& context, const Action& action, const Clas
   const bool is_exported = context.memory.exported.contains(apart_key(action.object, action.part));
   const auto given = is_exported ? "NULL" : context.given_default(action);
   if (!given && column != nullptr && !is_copied_back(context, action))
-    SYZYGY_TRY(announce_null(context, action, *column, *drop));
+    SYZYGY_TRY(announce_null(context, action, *column));
   if (given && !match_sql(*given, "NULL")) {
     SYZYGY_TRY(check_given_default(context, action, *given));
     pieces.push_back(drop_prelude(context, action, set_default_piece(context, Stage::kPreDeploy, action, *given)));

@@ -24,16 +24,12 @@ std::optional<TableMove> move_to_bridge(const Context& context) {
 
 // The author's copy gives every parent a child, and the triggers do not. Neither they nor a second backfill can: new
 // code's own INSERT would fail as a duplicate, and a child that it has deleted would come back.
-Result<void> ask_about_childless_rows(const Context& context, const TableMove& move, const TableBridge& bridge) {
+Result<void> ask_about_childless_rows(const Context& context, const TableMove& move) {
   const auto is_required = [&](const std::string& name) { return context.schema.column(move.parent, name)->not_null; };
   if (!move.has_every_row || std::ranges::any_of(move.values.of_parent, is_required)) return {};
   const std::string childless = "a row that old code inserts without a value in " +
                                 join_text(move.values.of_parent, " or ") + " gets no row in " + describe(move.child);
-  const auto fills_alike = [&](const GeneratedStep& step) { return step.up.text.contains("WHERE " + bridge.unfilled); };
-  const auto written = std::ranges::find_if(context.options.written_steps, fills_alike);
-  const bool predates_question = written != context.options.written_steps.end() &&
-                                 split_answer_of(Dialect::kPostgres, written->up.text) != Stage::kPreDeploy;
-  if (context.answer || predates_question) {
+  if (context.answer) {
     context.note(childless);
     return {};
   }
@@ -63,23 +59,17 @@ Replacement move_to_table(const Context& context, const Action& copy, const Clas
     return context.name_beside(copy, made_name({"syzygy", way, move.child.name}));
   };
   const auto trigger = [&](std::string_view way) { return sql_name(made_name({"!syzygy", way, move.child.name})); };
-  const bool predates_detection = context.options.has_written("CREATE FUNCTION " + function("copy_to") + "()") &&
-                                  !context.options.has_written(kDetectsHiddenChild);
   Preconditions preconditions{.recipe = Preconditions::Recipe::kExport,
                               .table = move.parent,
                               .table_sql = context.name_of_table(move.parent),
                               .column = moved.front(),
                               .synchronized = moved};
-  // Existing steps keep their guard.
-  preconditions.updates_rows =
-      predates_detection || context.options.has_written(skipping_triggers_guard(preconditions));
+  preconditions.updates_rows = false;
   const std::string guard = SYZYGY_TRY(
       guard_for(context, preconditions, "moves " + columns, {move_over_releases("another table, in this case,")}));
-  const TableBridge bridge = table_bridge(move,
-                                          {preconditions.table_sql, context.table_of(copy), function("copy_to"),
-                                           function("copy_from"), trigger("copy_to"), trigger("copy_from")},
-                                          predates_detection ? HiddenChild::kIgnored : HiddenChild::kDetected);
-  SYZYGY_TRY(ask_about_childless_rows(context, move, bridge));
+  const TableBridge bridge = table_bridge(move, {preconditions.table_sql, context.table_of(copy), function("copy_to"),
+                                                 function("copy_from"), trigger("copy_to"), trigger("copy_from")});
+  SYZYGY_TRY(ask_about_childless_rows(context, move));
   context.note("until the post-deploy stage, triggers copy between " + both +
                ". If both releases change one value at the same moment, one of them can get a deadlock error");
   for (const std::string& name : moved) context.memory.exported.insert(apart_key(move.parent, name));

@@ -79,11 +79,6 @@ bool may_have_default(const Context& context, const KnownColumn& known) {
   return known.has_default || is_domain;
 }
 
-// Released versions never did, and their steps stay as they are.
-bool compares_with_default(const Context& context, const KnownColumn& known) {
-  return may_have_default(context, known) && !context.options.has_written(conflict_without_default(known.name));
-}
-
 // For SET copy = DEFAULT. The copy cannot have the real default, which in old code's inserts would look like a value
 // from new code. So its own default only leaves a mark, and this evaluates the original's.
 std::string assign_default(const Bridge& bridge, const std::string& original) {
@@ -96,13 +91,6 @@ std::string assign_default(const Bridge& bridge, const std::string& original) {
 )sql",
                      fmt::arg("marked", bridge.is_marked()), fmt::arg("copy", bridge.column),
                      fmt::arg("reset", bridge.set_signal("''")), fmt::arg("original_name", as_sql_text(original)));
-}
-
-// What released versions wrote in its place.
-std::string reject_default(const Bridge& bridge, const Action& rename) {
-  return reject_write_sql(bridge.is_marked(),
-                          "column " + new_name_of(rename) + " has no default until its rename is complete",
-                          "Write the value instead of DEFAULT.", "    ");
 }
 
 // An UPDATE evaluates DEFAULT before it waits for a row's writer. If it then skips the row, no trigger takes the mark,
@@ -180,26 +168,16 @@ Bridge renaming_bridge(const Context& context, const Action& action) {
   const KnownColumn* initial = context.initial.column(action.object, action.part);
   const bool accepts_null = !known->not_null || (initial != nullptr && !initial->not_null);
   const std::string unmark = trigger_name('!', action, new_name_of(action), "unmark");
-  const bool has_released_steps =
-      context.options.has_written(trigger_name('!', action, new_name_of(action), "named")) &&
-      !context.options.has_written(unmark);
-  const bool assigns_default = may_have_default(context, *known) && !has_released_steps;
+  const bool assigns_default = may_have_default(context, *known);
   if (accepts_null || assigns_default) bridge.column_default = bridge.marked_default("NULL", type_sql(known->type));
   bridge.triggers.insert(bridge.triggers.begin(),
                          {{trigger_name('!', action, new_name_of(action), "named"), "UPDATE OF " + old_name, "named"},
                           {trigger_name('!', action, new_name_of(action), "sync"), "INSERT OR UPDATE", "first"}});
   bridge.declarations = "  syzygy_conflict boolean;\n";
-  const bool compares = compares_with_default(context, *known);
-  if (compares) bridge.declarations += "  syzygy_default record;\n";
-  std::string on_default;
-  if (assigns_default) {
-    on_default = assign_default(bridge, action.part);
-  } else if (accepts_null && known->has_default) {
-    on_default = reject_default(bridge, action);
-  }
-  bridge.body =
-      rename_body(bridge, action, accepts_null, on_default,
-                  compares ? conflict_with_constant_default(action.part) : conflict_without_default(action.part));
+  if (assigns_default) bridge.declarations += "  syzygy_default record;\n";
+  bridge.body = assigns_default ? rename_body(bridge, action, accepts_null, assign_default(bridge, action.part),
+                                              conflict_with_constant_default(action.part))
+                                : rename_body(bridge, action, accepts_null, "", conflict_without_default(action.part));
   if (assigns_default) clear_stale_marks(bridge, unmark);
   bridge.backfill = bridge.column + " = " + old_name;
   bridge.condition = same_value(bridge.column, old_name);
@@ -317,14 +295,11 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
 
   const Bridge bridge = renaming_bridge(context, action);
   const auto watch = PrivilegeWatch::of_column(bridge.table, action.part, new_name_of(action), bridge.function);
-  // Steps without the watch may have run.
-  const bool watches =
-      !context.options.has_written(bridge.function + "()") || context.options.has_written(watch.record_prefix());
   // The old column keeps its constraints, indexes, default and privileges: it is the one that stays.
-  std::string swap = guarded_block(
-      drop_guard_sql(preconditions, new_name_of(action), constraint_name(action, new_name_of(action), "verify"),
-                     watches ? watch.lost_changes() : ""),
-      bridge.remove() + ";\n" + context.statement);
+  std::string swap =
+      guarded_block(drop_guard_sql(preconditions, new_name_of(action),
+                                   constraint_name(action, new_name_of(action), "verify"), watch.lost_changes()),
+                    bridge.remove() + ";\n" + context.statement);
   Pieces pieces = bridge_pieces(context, action, preconditions, guard, bridge, bridge.verification(), std::move(swap));
   pieces.front().purpose = column_purpose("add", "add {} as a copy", action.object, new_name_of(action));
   pieces.front().purpose->phrase += " of " + action.part;
@@ -339,7 +314,7 @@ Replacement rename_column(const Context& context, const Action& action, const Cl
                                                  as_sql_text(bridge.table) +
                                                  "::regclass AND attname = " + as_sql_text(action.part),
                                              as_sql_text("(" + bridge.column + ") ON " + bridge.table) + "::text") +
-                             (watches ? watch.record() : ""));
+                             watch.record());
   pieces.front().text = as_comment(limits) + pieces.front().text + privileges;
   pieces.back().down.sql += privileges;
   add_indexes_for_new_name(context, pieces, action, indexes);

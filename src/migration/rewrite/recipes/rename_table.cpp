@@ -116,12 +116,9 @@ bool switches_sequence(const Context& context, const Action& rename, const Actio
          has_any_name(context.later_default(renamed, later.part).value_or(""), {&function, 1});
 }
 
-// Through a view without defaults, SET c = DEFAULT writes NULL, and a domain's default hides the table's. Released
-// versions prevented only the latter, and their steps stay as they are.
+// Through a view without defaults, SET c = DEFAULT writes NULL, and a domain's default hides the table's.
 std::string same_defaults(const Context& context, const Action& rename, const std::string& view,
                           const std::string& table) {
-  std::string released = copy_defaults(view, table, " AND typdefault IS NOT NULL");
-  if (context.options.has_written(released)) return released;
   // An earlier DROP DEFAULT may wait for the deployment. The view's copy would then block the DROP SEQUENCE after it.
   std::string filter;
   for (const Analysis& earlier : context.earlier()) {
@@ -140,15 +137,10 @@ std::string same_defaults(const Context& context, const Action& rename, const st
   return copy_defaults(view, table, filter);
 }
 
-// Rails renames a table's sequence with ALTER TABLE, and looks its name up. Released versions gave it a view.
+// Rails renames a table's sequence with ALTER TABLE, and looks its name up.
 bool renames_looked_up_sequence(const Context& context, const Action& rename) {
-  const auto has_view = [&](const std::string& name) {
-    return context.options.has_written("DROP VIEW " +
-                                       context.name_of_table({ObjectKind::kView, rename.object.schema, name}));
-  };
   return facts_of(context.options.orm).reads_catalog &&
-         context.schema.kind_of(rename.object) == ObjectKind::kSequence && rename.object.name.ends_with("_seq") &&
-         !has_view(rename.object.name) && !has_view(new_name_of(rename));
+         context.schema.kind_of(rename.object) == ObjectKind::kSequence && rename.object.name.ends_with("_seq");
 }
 
 Replacement rename_table(const Context& context, const Action& action, const ClassifiedAction& classified) {
@@ -173,8 +165,6 @@ Replacement rename_table(const Context& context, const Action& action, const Cla
   const std::string create = "CREATE VIEW " + view + " AS SELECT * FROM " + table;
   const std::string of_table = as_sql_text(table) + "::regclass";
   const auto watch = PrivilegeWatch::of_view(table, view);
-  // Steps without the watch may have run.
-  const bool watches = !context.options.has_written(create) || context.options.has_written(watch.record_prefix());
   const std::string privileges =
       granting_block(same_defaults(context, action, view, table) + same_owner(view, table) + no_more_open(view, table) +
                      copy_privileges("pg_class, aclexplode(relacl) AS acl WHERE pg_class.oid = " + of_table +
@@ -183,17 +173,15 @@ Replacement rename_table(const Context& context, const Action& action, const Cla
                      copy_privileges("pg_attribute, aclexplode(attacl) AS acl WHERE attrelid = " + of_table +
                                          " AND attnum > 0 AND NOT attisdropped",
                                      "format('(%I) ON %s', attname, " + as_sql_text(view) + ")") +
-                     (watches ? watch.record() : ""));
+                     watch.record());
   const Undo undo = reversal_of(Action(op::CreateView{}, view_name), context.initial);
   Pieces pieces{auxiliary_piece(Stage::kPreDeploy, 0, create, undo, "DROP VIEW IF EXISTS " + view),
                 auxiliary_piece(Stage::kPreDeploy, 0, privileges, undo),
                 auxiliary_piece(Stage::kPostDeploy, 0, "DROP VIEW " + view, obstacle_in(Action(op::Drop{}, view_name)),
                                 create + ";\n" + privileges)};
   pieces[1].acts_as = analyze_statement(Dialect::kPostgres, create);
-  if (watches) {
-    pieces.back().acts_as = analyze_statement(Dialect::kPostgres, pieces.back().text);
-    pieces.back().text = guarded_block(require_kept_privileges(watch, view), pieces.back().text);
-  }
+  pieces.back().acts_as = analyze_statement(Dialect::kPostgres, pieces.back().text);
+  pieces.back().text = guarded_block(require_kept_privileges(watch, view), pieces.back().text);
   if (!before)
     pieces.back().down.order = Piece::Down::Order::kAfterAuthors;  // the author's down migration frees the name
   pieces.insert(before ? pieces.begin() : pieces.end(), principal_piece(*context.answer));

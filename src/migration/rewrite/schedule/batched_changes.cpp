@@ -30,13 +30,8 @@ bool is_one_of_two_runs(const SplitDraft& draft, const Piece& piece) {
 
 bool is_answered_and_oversized(const SplitDraft& draft, const Piece& piece) {
   const bool is_answered = draft.answer_for(piece.statement) || draft.options.stages.data;
-  // After a failure, the author may add a WHERE. Only batches can then continue at the cursor.
-  const auto had_batches = [&](const GeneratedStep& step) {
-    return step.up.backfill && step.up.stage == piece.stage &&
-           has_any_name(step.up.text, {&piece.subject().object.name, 1});
-  };
   const bool is_oversized = draft.options.oversized.contains(line_of_piece(draft, piece)) ||
-                            std::ranges::any_of(draft.options.written_steps, had_batches);
+                            draft.options.batched.contains({piece.stage, key_of(piece.subject().object)});
   return is_answered && piece.principal() && is_oversized;
 }
 

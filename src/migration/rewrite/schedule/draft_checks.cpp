@@ -149,7 +149,7 @@ std::optional<std::size_t> restoring_piece(const SplitDraft& draft, std::size_t 
 // Whether pieces[index] only gives its name to an index that an earlier file has built, so the table never lacks one.
 bool renames_built_index(const SplitDraft& draft, std::size_t index, std::size_t dropping) {
   const Action& rename = draft.pieces[index].subject();
-  if (!draft.options.has_new_recipes || !rename.is<op::RenameObject>()) return false;
+  if (!rename.is<op::RenameObject>()) return false;
   for (std::size_t i = 0; i < draft.pieces.size(); ++i) {
     const Action& build = draft.pieces[i].subject();
     if (build.is<op::CreateIndex>() && same_object(build.object, rename.object))

@@ -22,14 +22,6 @@ void add_related_tables(const Action& action, std::set<std::string>& tables) {
   for (const Action& part : parts_of(action)) add_related_tables(part, tables);
 }
 
-// Such a step may have run.
-bool is_in_early_step(const SplitDraft& draft, const ObjectName& table) {
-  return std::ranges::any_of(draft.options.written_steps, [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy &&
-           creates_object(draft.options.dialect, step.up.text, "TABLE", table.name);
-  });
-}
-
 ArchivedTables archived_tables(const SplitDraft& draft) {
   ArchivedTables found;
   std::set<std::string> erased;  // below the current statement, by name
@@ -43,8 +35,7 @@ ArchivedTables archived_tables(const SplitDraft& draft) {
     }
     const Action& copy = draft.effects[i].actions.front();
     const bool is_new = copy.is<op::CreateTable>() || draft.classified[i].actions.front().use != Use::kInUse;
-    if (!copy.is<op::CreateTable, op::Insert>() || !is_new || copy.of_rebuild || is_in_early_step(draft, copy.object))
-      continue;
+    if (!copy.is<op::CreateTable, op::Insert>() || !is_new || copy.of_rebuild) continue;
     for (const ObjectName& source : references_of(draft.options.dialect, draft.up.statements[i].text).read) {
       if (source.name == copy.object.name || !erased.contains(source.name)) continue;
       found.sources.insert(source.name);

@@ -93,17 +93,6 @@ bool is_created_again(const SplitDraft& draft, std::size_t statement, const Acti
                              [&](const Analysis& later) { return std::ranges::any_of(later.actions, creates_it); });
 }
 
-// Whether the migration's steps file already drops the trigger before the deployment, and also contains `drop`.
-// Earlier versions wrote such files. A database may have run that step, and `check` requires that splitting again gives
-// the same steps, so the trigger's drop must not move.
-bool is_early_in_steps_file(const SplitDraft& draft, std::size_t statement, const DeferredDrop& drop) {
-  const auto runs_it_early = [&](const GeneratedStep& step) {
-    return step.up.stage == Stage::kPreDeploy && step.up.text.contains(draft.up.statements[statement].text);
-  };
-  return std::ranges::any_of(draft.options.written_steps, runs_it_early) &&
-         draft.options.has_written(draft.up.statements[drop.statement].text);
-}
-
 // Finds the triggers that the file drops, but that must last until a deferred drop. It replays the statements on a copy
 // of the schema, and remembers each such trigger, because a later statement may drop one of its functions.
 class LastingTriggers {
@@ -145,9 +134,7 @@ class LastingTriggers {
     for (const KnownTriggers::Id id : std::span(after.changes()).subspan(before.changes().size())) {
       if (!after.history()[id].is_dropped) continue;
       TriggerReach reach = reach_of(after.history()[id], before);
-      const auto needs_it = [&](const DeferredDrop& drop) {
-        return reach.touches(*drop.action) && !is_early_in_steps_file(draft_, statement, drop);
-      };
+      const auto needs_it = [&](const DeferredDrop& drop) { return reach.touches(*drop.action); };
       if (std::ranges::any_of(drops_, needs_it)) lasting_.push_back(std::move(reach));
     }
   }
@@ -161,7 +148,7 @@ class LastingTriggers {
 }  // namespace
 
 void keep_triggers_until_drops(SplitDraft& draft) {
-  if (!draft.options.has_new_recipes || std::ranges::none_of(draft.effects, drops_trigger_or_function)) return;
+  if (std::ranges::none_of(draft.effects, drops_trigger_or_function)) return;
   LastingTriggers triggers(draft, deferred_drops(draft));
   std::size_t last_moved = 0;
   for (std::size_t i = draft.up.first; i < draft.up.last; ++i) {

@@ -244,7 +244,7 @@ class MarkerHold {
 std::optional<Stage> marked_stage(const SplitDraft& draft) {
   const Script& up = draft.migration.up;
   const bool is_authors = up.stage && origin_of(draft.options.dialect, up.text) == FileOrigin::kAuthor;
-  return is_authors && draft.options.keeps_authors_intent ? up.stage : std::nullopt;
+  return is_authors ? up.stage : std::nullopt;
 }
 
 Result<void> hold_marked_stage(SplitDraft& draft) {

@@ -263,7 +263,7 @@ std::unexpected<Error> refuse_tie(const SplitDraft& draft, const Piece& earlier,
 }  // namespace
 
 void mark_removals(SplitDraft& draft) {
-  if (draft.options.dialect != Dialect::kPostgres || !draft.options.orders_removals) return;
+  if (draft.options.dialect != Dialect::kPostgres) return;
   for (Piece& piece : draft.pieces) {
     if (!piece.principal() && !piece.is(Piece::Role::kSwaps)) continue;
     for (const Action& action : piece.analysis.actions) {

@@ -121,7 +121,7 @@ bool removes_name(const Action& action) {
 }
 
 // The DROP of a table, column or policy does not name the types, sequences and functions that it uses. Piece::removes
-// covers most of this, but the steps of 0.7.0 have only this order.
+// covers only those that the schema knows.
 bool may_be_freed_by(const Piece& drop, const Piece& earlier) {
   return !drop.ends_bridge() && std::ranges::all_of(drop.analysis.actions, drops_what_columns_use) &&
          (earlier.opens_until || std::ranges::any_of(earlier.analysis.actions, removes_name));

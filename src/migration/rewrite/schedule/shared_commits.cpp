@@ -19,8 +19,7 @@ namespace {
 // Each group only adds to those of the earlier passes, whose order shared_commits.h gives. A file that runs outside a
 // transaction has no commit to share.
 bool has_shared_commits(const SplitDraft& draft) {
-  return draft.options.dialect == Dialect::kPostgres && draft.options.keeps_authors_intent &&
-         !draft.migration.up.no_transaction;
+  return draft.options.dialect == Dialect::kPostgres && !draft.migration.up.no_transaction;
 }
 
 // Merges the groups that the members are in already.

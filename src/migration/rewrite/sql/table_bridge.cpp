@@ -64,13 +64,10 @@ CREATE TRIGGER {back_trigger} AFTER INSERT OR UPDATE OR DELETE ON {child} FOR EA
 ALTER TABLE {child} ENABLE ALWAYS TRIGGER {back_trigger})";
 
 // The parent's trigger need not look for a hidden child after new code has deleted or reassigned a visible one.
-std::string clear_parent_sql(HiddenChild hidden) {
-  std::string update = R"(  UPDATE {parent} AS p SET {clear}
-    WHERE ({p_key}) = ({old_child_key}) AND num_nonnulls({p_values}) > 0 AND NOT EXISTS (SELECT FROM {child} AS c WHERE {joined});)";
-  if (hidden == HiddenChild::kIgnored) return update;
-  return "  PERFORM set_config({copying}, 'child is gone', true);\n" + update +
-         "\n  PERFORM set_config({copying}, '', true);";
-}
+constexpr std::string_view kClearParent = R"(  PERFORM set_config({copying}, 'child is gone', true);
+  UPDATE {parent} AS p SET {clear}
+    WHERE ({p_key}) = ({old_child_key}) AND num_nonnulls({p_values}) > 0 AND NOT EXISTS (SELECT FROM {child} AS c WHERE {joined});
+  PERFORM set_config({copying}, '', true);)";
 
 constexpr std::string_view kTableVerification = R"(DO $syzygy$
 #variable_conflict use_column
@@ -98,7 +95,7 @@ std::string for_each_pair(const TableMove::Columns& columns, std::string_view it
 
 }  // namespace
 
-TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, HiddenChild hidden) {
+TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names) {
   constexpr std::size_t kHashDigits = 12;
   const std::string hash = sha256_hex(names.child).substr(0, kHashDigits);
   const std::string filling = "syzygy.filling_" + hash;
@@ -139,8 +136,8 @@ TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, H
       move.has_every_row ? "" : "num_nonnulls(" + values("{0}") + ") > 0 AND ", names.child, key("syzygy_child.{1}"),
       own_key, filling);
   return {.guard = fill(kTableGuard),
-          .install = fill(kTableTriggers, fmt::arg("forward_body", fill(copy_to_child_body(hidden))),
-                          fmt::arg("clear_parent", fill(clear_parent_sql(hidden)))),
+          .install = fill(kTableTriggers, fmt::arg("forward_body", fill(copy_to_child_body())),
+                          fmt::arg("clear_parent", fill(kClearParent))),
           .touch = values("{0} = {0}"),
           .unfilled = unfilled,
           .verify = fill(kTableVerification),

@@ -30,6 +30,6 @@ struct TableBridgeNames {
   std::string back_trigger;
 };
 
-TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names, HiddenChild hidden);
+TableBridge table_bridge(const TableMove& move, const TableBridgeNames& names);
 
 }  // namespace syzygy::migration

@@ -5,7 +5,6 @@
 #include <set>
 #include <span>
 
-#include "migration/rewrite/choose/new_column_keys.h"
 #include "migration/rewrite/write/step_undo.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/schema/unique_keys.h"
@@ -65,22 +64,6 @@ std::string_view rule_misled_by_split(const SplitDraft& draft, const Action& con
   return check ? "new-check" : "new-foreign-key";
 }
 
-// Whether the piece builds a late unique key on columns that the migration adds, in an earlier file.
-bool is_late_key_of_new_columns(const SplitDraft& draft, const Piece& piece) {
-  const Action& key = piece.analysis.actions.front();
-  const auto is_new = [&](const std::string& column) {
-    return std::ranges::any_of(draft.effects, [&](const Analysis& analysis) {
-      return std::ranges::any_of(analysis.actions, [&](const Action& one) {
-        return one.is<op::AddColumn>() && related(one.object, key.table()) && one.part == column;
-      });
-    });
-  };
-  const ConstraintKind kind = constraint_kind(key);
-  if (piece.stage != Stage::kPostDeploy || (kind != ConstraintKind::kUnique && kind != ConstraintKind::kPrimaryKey))
-    return false;
-  return !columns_of(key).empty() && std::ranges::all_of(columns_of(key), is_new);
-}
-
 // Whether the piece drops a unique constraint that its transaction adds again. USING INDEX hides that from lint.
 bool drops_restored_key(const SplitDraft& draft, const Piece& piece, const DraftFile& file) {
   if (!draft.options.writes_steps || file.stage != Stage::kPreDeploy || draft.answer_for(piece.statement)) return false;
@@ -116,8 +99,6 @@ std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const 
   if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
   if (drops_restored_key(draft, piece, file))
     text += "-- syzygy:ignore drop-unique because an equivalent key replaces it\n";
-  if (draft.options.has_written(kLateKeyOfNewColumn) && is_late_key_of_new_columns(draft, piece))
-    text += kLateKeyOfNewColumn;
   for (const Action& action : piece.analysis.actions) {
     const std::string_view rule = rule_misled_by_split(draft, action, file);
     if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";

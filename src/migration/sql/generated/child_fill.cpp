@@ -7,7 +7,7 @@
 namespace syzygy::migration {
 
 // p is the parent and c the child.
-std::string copy_to_child_body(HiddenChild hidden) {
+std::string copy_to_child_body() {
   constexpr std::string_view kStart = R"(#variable_conflict use_column
 DECLARE
   syzygy_fills boolean := current_setting({filling}, true) IS NOT DISTINCT FROM 'on';
@@ -51,9 +51,9 @@ BEGIN
   RETURN NULL;
 END
 )";
-  if (hidden == HiddenChild::kIgnored) return fmt::format("{}{}", kStart, kCopy);
-  return fmt::format("{}  -- Raises a serialization failure if {}.\n{}{}", kStart, kDetectsHiddenChild, kDetection,
-                     kCopy);
+  return fmt::format(
+      "{}  -- Raises a serialization failure if the backfill has inserted a child that this snapshot lacks.\n{}{}",
+      kStart, kDetection, kCopy);
 }
 
 bool only_touches(const Backfill& backfill) {
@@ -65,7 +65,7 @@ bool only_touches(const Backfill& backfill) {
 // FOR SHARE waits for a writer of the parent and reads its values, and makes the next writer's trigger find the child.
 // The setting keeps the child's trigger from copying the values back.
 std::optional<FillStatement> child_insert(const Backfill& backfill, std::string_view function_body) {
-  const auto found = match_sql(function_body, copy_to_child_body(HiddenChild::kDetected));
+  const auto found = match_sql(function_body, copy_to_child_body());
   if (!found || !backfill.where.contains(found->at("filling"))) return std::nullopt;
   const Captures& part = *found;
   return FillStatement{

@@ -14,16 +14,12 @@
 
 namespace syzygy::migration {
 
+// PL/pgSQL with the placeholders that rewrite/sql/table_bridge.cpp fills in.
+//
 // A REPEATABLE READ transaction cannot see a child that was inserted after its snapshot, and would leave the old value
 // there when it clears the parent's. It must get a serialization failure instead. PostgreSQL raises that if the
 // backfill has rewritten the parent, and otherwise the function has to.
-enum class HiddenChild : std::uint8_t { kIgnored, kDetected };
-
-// Only a function with HiddenChild::kDetected contains this.
-inline constexpr std::string_view kDetectsHiddenChild = "the backfill has inserted a child that this snapshot lacks";
-
-// PL/pgSQL with the placeholders that rewrite/sql/table_bridge.cpp fills in.
-std::string copy_to_child_body(HiddenChild hidden);
+std::string copy_to_child_body();
 
 // A backfill's statement, without its condition.
 struct FillStatement {
