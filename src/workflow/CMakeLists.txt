@@ -9,7 +9,7 @@ syzygy_library(syzygy_workflow_portable
   lint/directory.cpp lint/exposed_down.cpp lint/lint.cpp
   pending/release_verdict.cpp pending/steps_checks.cpp
   text/duration_text.cpp text/migration_summary.cpp text/plan_text.cpp text/row_check_text.cpp text/suggested_command.cpp
-  edit/split_directory.cpp edit/stored_steps.cpp
+  edit/split_directory.cpp edit/stored_steps.cpp pending/gap_checks.cpp
   pending/foreseen_losses.cpp
   check/java_checks.cpp check/repeatable_checks.cpp
   check/guard_checks.cpp check/tenant_checks.cpp check/working_catalog.cpp check/hold_check.cpp)

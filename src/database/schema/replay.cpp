@@ -89,6 +89,12 @@ class PostgresReplay final : public Replay {
     return std::move(*description);
   }
 
+  Result<ProtectionRows> read_protections() override {
+    auto rows = scratch::run_script(*database_.session, kProtectionsQuery, options_.scratch.quit);
+    if (!rows) return scratch::scratch_failure("read the constraints", rows.error());
+    return std::move(*rows);
+  }
+
   [[nodiscard]] db::PostgresAddress address() const override { return database_.address; }
 
  private:

@@ -15,6 +15,7 @@
 #include "db/options.h"
 #include "migration/plan/plan.h"
 #include "schema/description.h"
+#include "schema/protection_history.h"
 #include "scratch/scratch.h"
 
 namespace syzygy::schema {
@@ -45,6 +46,8 @@ class Replay {
   // statement that may change the schema cannot run there; SCRATCH_FAILED; STOPPED. `after` may call describe().
   virtual Result<void> apply(const migration::PlannedStep& step, const AfterStatement& after) = 0;
   virtual Result<Description> describe() = 0;
+  // Between two steps. Empty for SQLite, which has no steps files.
+  virtual Result<ProtectionRows> read_protections() { return {}; }
   // For further sessions of the superuser, until the next reset(). REQUIRES: PostgreSQL.
   [[nodiscard]] virtual db::PostgresAddress address() const { return {}; }
 

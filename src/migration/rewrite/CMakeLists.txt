@@ -24,6 +24,8 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   schedule/bridged_tables.cpp schedule/draft_checks.cpp schedule/late_archives.cpp schedule/late_triggers.cpp
   schedule/marked_stage.cpp schedule/opened_rows.cpp schedule/renames_in_routines.cpp schedule/shared_commits.cpp
   schedule/batched_changes.cpp schedule/removals.cpp schedule/schedule.cpp
+  # Schedule: keeps a protection until its successor exists
+  schedule/coexistence.cpp schedule/successors.cpp questions/widened_keys.cpp step_gaps.cpp
   # Write: the files
   write/draft_text.cpp write/layout.cpp write/lineage.cpp write/origins.cpp write/staged_write.cpp write/step_undo.cpp
   write/steps_binding.cpp write/steps_layout.cpp

@@ -7,6 +7,21 @@
 
 namespace syzygy::migration {
 
+bool Piece::succeeds(const Piece& removal) const {
+  return std::ranges::any_of(removal.replacements, [&](const Replacement& replacement) { return adds(replacement); });
+}
+
+void commit_together(Pieces& pieces, const std::vector<Piece*>& members) {
+  if (members.size() < 2) return;
+  const std::size_t group = std::ranges::max_element(pieces, {}, &Piece::commit_group)->commit_group + 1;
+  for (Piece* member : members) {
+    const std::size_t earlier = member->commit_group;
+    for (Piece& piece : pieces) {
+      if (&piece == member || (earlier != 0 && piece.commit_group == earlier)) piece.commit_group = group;
+    }
+  }
+}
+
 Piece principal_piece(Stage stage, std::size_t step, std::string text) {
   Piece made;
   made.stage = stage;

@@ -17,6 +17,7 @@
 #include "migration/plan/footprint.h"
 #include "migration/rewrite/purpose.h"
 #include "migration/rewrite/questions/fill_answers.h"
+#include "migration/schema/protections.h"
 #include "migration/source/step_work.h"
 #include "migration/source/steps_file.h"
 #include "migration/sql/analysis.h"
@@ -86,6 +87,13 @@ struct Piece {
     bool binds = false;  // it adds a foreign key, which binds to the oldest key on these columns
   };
 
+  // A protection that it removes, and one that another piece adds in its place. See schedule/successors.h.
+  struct Replacement {
+    Protection old;
+    Protection successor;
+    std::size_t command = 0;  // that adds the successor
+  };
+
   StepKind kind = StepKind::kTransaction;  // any other kind gets a file of its own
   Stage stage = Stage::kPreDeploy;
   std::size_t step = 0;
@@ -94,8 +102,9 @@ struct Piece {
   Timing timing = Timing::kInOrder;
   Role role = Role::kOrdinary;
   Reads reads = Reads::kFewRows;
-  std::string text;     // the new SQL, without the last semicolon; empty: the old statement, byte for byte
-  TypedStatement work;  // what `text` spells, for kBackfill and kVerify
+  std::string text;                 // the new SQL, without the last semicolon; empty: the old statement, byte for byte
+  std::string text_in_transaction;  // of a concurrent DROP INDEX, for a swap of keys
+  TypedStatement work;              // what `text` spells, for kBackfill and kVerify
   // How `abandon` takes it back. Nullopt if it only restates the author's actions, which are then reversed.
   std::optional<Undo> undo;
   Down down;
@@ -122,6 +131,9 @@ struct Piece {
   std::map<std::string, Touch> touched;  // by a key that identifies the object
   bool removes = false;                  // it removes an object or frees a name
   bool follows_removals = false;         // something may depend on what it removes, or have had the name that it takes
+  std::vector<Replacement> replacements;
+  bool adds_successor = false;  // of another piece's replacement
+  bool is_in_swap = false;      // it removes a protection, or adds its successor, in one transaction with the other
   std::size_t round = 0;
 
   [[nodiscard]] const Action& subject() const { return analysis.actions.front(); }
@@ -137,6 +149,11 @@ struct Piece {
     return commit_group != 0 && commit_group == other.commit_group;
   }
 
+  [[nodiscard]] bool adds(const Replacement& replacement) const {
+    return adds_successor && command == replacement.command;
+  }
+  [[nodiscard]] bool succeeds(const Piece& removal) const;
+
   // Gives it a stage of its own.
   void pin_to(Stage own) {
     stage = own;
@@ -145,6 +162,9 @@ struct Piece {
 };
 
 using Pieces = std::vector<Piece>;
+
+// Gives the members one Piece::commit_group, and merges the groups that they are in already.
+void commit_together(Pieces& pieces, const std::vector<Piece*>& members);
 
 // The author's action, as `text` restates it; by default, the statement as it is written.
 Piece principal_piece(Stage stage, std::size_t step = 0, std::string text = {});

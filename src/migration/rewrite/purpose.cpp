@@ -14,7 +14,8 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kFileNameMax = 60;
-constexpr std::size_t kPhrasesMax = 4;  // in one sentence
+constexpr std::size_t kPhrasesMax = 4;  // in one sentence, unless more of them are drops
+constexpr std::size_t kNamedDropsMax = 12;
 
 struct Wording {
   std::string_view verb;    // empty: the action has no purpose of its own
@@ -86,11 +87,11 @@ std::vector<Purpose> distinct_purposes(const std::vector<Purpose>& purposes) {
   return distinct;
 }
 
-// A reviewer must not miss them.
-std::vector<Purpose> removals_first(const std::vector<Purpose>& purposes) {
+// Puts those first that a reviewer must not miss.
+std::vector<Purpose> first_if(const std::vector<Purpose>& purposes, bool Purpose::* matters) {
   std::vector<Purpose> ordered;
-  std::ranges::copy_if(purposes, std::back_inserter(ordered), &Purpose::removes);
-  std::ranges::remove_copy_if(purposes, std::back_inserter(ordered), &Purpose::removes);
+  std::ranges::copy_if(purposes, std::back_inserter(ordered), matters);
+  std::ranges::remove_copy_if(purposes, std::back_inserter(ordered), matters);
   return ordered;
 }
 
@@ -109,7 +110,8 @@ Purpose purpose_of(const Action& action) {
   if (action.is<op::CreateIndex>() && action.object.name.empty()) subject = "an index on " + subject;
   return {name_words(wording.verb, object.name, part),
           fmt::format(fmt::runtime(wording.phrase), subject) + (renames ? " to " + new_name_of(action) : ""),
-          takes_away(action) && !action.is<op::DropDefault, op::DropConstraint>()};
+          takes_away(action) && !action.is<op::DropDefault, op::DropConstraint>(),
+          action.is<op::Drop, op::DropColumn, op::DropConstraint, op::DropDefault, op::DropNotNull>()};
 }
 
 Purpose column_purpose(std::string_view verb, std::string_view phrase, const ObjectName& table,
@@ -119,7 +121,7 @@ Purpose column_purpose(std::string_view verb, std::string_view phrase, const Obj
 }
 
 std::string file_name_for(const std::vector<Purpose>& purposes) {
-  const std::vector<Purpose> distinct = removals_first(distinct_purposes(purposes));
+  const std::vector<Purpose> distinct = first_if(distinct_purposes(purposes), &Purpose::removes);
   const std::string& first = distinct.front().name;
   if (distinct.size() == 1) return cleaned_name(first);
   const std::string both = first + "_and_" + distinct[1].name;
@@ -130,10 +132,13 @@ std::string file_name_for(const std::vector<Purpose>& purposes) {
 std::string sentence_for(const std::vector<Purpose>& purposes) {
   std::vector<Purpose> distinct = distinct_purposes(purposes);
   if (distinct.size() > kPhrasesMax) {
-    distinct = removals_first(distinct);
-    const std::size_t others = distinct.size() - (kPhrasesMax - 1);
-    distinct.resize(kPhrasesMax);
-    distinct.back().phrase = fmt::format("make {} other changes", others);
+    distinct = first_if(first_if(distinct, &Purpose::removes), &Purpose::drops);
+    const auto dropping = static_cast<std::size_t>(std::ranges::count_if(distinct, &Purpose::drops));
+    const std::size_t named = std::clamp(dropping, kPhrasesMax - 1, kNamedDropsMax);
+    if (const std::size_t unnamed = distinct.size() - named; unnamed > 1) {
+      distinct.resize(named + 1);
+      distinct.back().phrase = fmt::format("make {} other changes", unnamed);
+    }
   }
   std::string sentence = distinct.front().phrase;
   for (std::size_t i = 1; i < distinct.size(); ++i) {

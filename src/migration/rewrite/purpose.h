@@ -13,6 +13,7 @@ struct Purpose {
   std::string name;      // "drop_users_fax"; any bytes, until file_name_for() has cleaned them
   std::string phrase;    // "drop column fax of table users"
   bool removes = false;  // it takes something away, which is what a reviewer should see first
+  bool drops = false;    // an object, a column or a protection, so a title always names it
 
   friend bool operator==(const Purpose&, const Purpose&) = default;
 };

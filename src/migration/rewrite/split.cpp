@@ -29,10 +29,12 @@
 #include "migration/rewrite/schedule/renames_in_routines.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/rewrite/schedule/shared_commits.h"
+#include "migration/rewrite/schedule/successors.h"
 #include "migration/rewrite/sql/reverse_expressions.h"
 #include "migration/rewrite/write/draft_text.h"
 #include "migration/rewrite/write/origins.h"
 #include "migration/rules/common/messages.h"
+#include "migration/schema/protection_tracker.h"
 #include "migration/schema/search_path.h"
 #include "migration/source/formats.h"
 #include "migration/sql/analysis/readers.h"
@@ -67,6 +69,7 @@ class Splitter {
  public:
   Splitter(const Migration& migration, const Schema& before, const SplitOptions& options)
       : draft_{migration, before, options.catalogue != nullptr ? *options.catalogue : before, options},
+        given_(options),
         answer_(authors_stage(migration, options)) {
     if (!draft_.options.unclear) draft_.options.unclear = migration.up.stage;
   }
@@ -83,7 +86,9 @@ class Splitter {
   }
 
   Result<SplitResult> split() {
-    auto result = SYZYGY_TRY(split_draft());
+    auto drafted = split_draft();
+    if (auto swapped = drafted ? std::nullopt : split_with_swaps()) return std::move(*swapped);
+    auto result = SYZYGY_TRY(std::move(drafted));
     result.sources = sources_of(draft_);
     std::ranges::move(notes_on_moved_changes(draft_), std::back_inserter(result.notes));
     for (const std::string& note : draft_.notes) result.notes.push_back(draft_.migration.up.path + ": " + note);
@@ -96,9 +101,9 @@ class Splitter {
 
   // A cleanup that split has moved before the deployment on its own may be what causes a refusal. Returns the question
   // about it if so, and otherwise the refusal.
-  [[nodiscard]] std::unexpected<Error> blame_early_cleanup(Error refusal, const SplitOptions& given) const {
+  [[nodiscard]] std::unexpected<Error> blame_early_cleanup(Error refusal) const {
     for (const std::size_t statement : unasked_cleanups()) {
-      SplitOptions options = given;
+      SplitOptions options = given_;
       options.answers[draft_.up.statements[statement].place.line].stage = Stage::kPostDeploy;
       const auto late = Splitter(draft_.migration, draft_.directory, options).split_after_refusal();
       if (late || !is_same_refusal(late.error(), refusal)) return ask_about_early_cleanup(statement);
@@ -107,6 +112,16 @@ class Splitter {
   }
 
  private:
+  // Only the schedule shows that a constraint cannot be validated beside its predecessor. Nullopt if there is none.
+  [[nodiscard]] std::optional<Result<SplitResult>> split_with_swaps() const {
+    SplitOptions options = given_;
+    options.swapped.merge(lines_to_swap(draft_));
+    if (options.swapped == given_.swapped) return std::nullopt;
+    Splitter again(draft_.migration, draft_.directory, options);
+    again.draft_.was_refused = draft_.was_refused;
+    return again.split();
+  }
+
   [[nodiscard]] std::vector<std::size_t> unasked_cleanups() const {
     std::vector<std::size_t> statements;
     for (const Piece& piece : draft_.pieces) {
@@ -222,10 +237,13 @@ class Splitter {
     std::ranges::move(place_routines_with_renames(draft_), std::back_inserter(notes_));
     SYZYGY_TRY(group_dependent_statements(draft_));
     mark_removals(draft_);
+    find_successors(draft_);
+    SYZYGY_TRY(align_successors(draft_, false));
     assign_stages(draft_.pieces, draft_.schema);
     rename_indexes_after_drops(draft_.pieces);
     group_index_renames(draft_);
     SYZYGY_TRY(hold_marked_stage(draft_));
+    SYZYGY_TRY(align_successors(draft_, true));
     group_replaced_code(draft_);
     SYZYGY_TRY(drop_impossible_repeats());
     SYZYGY_TRY(check_stages(draft_));
@@ -491,14 +509,15 @@ class Splitter {
     }
   }
 
-  // Neutral statements, such as COMMENT, count only in a file that has no others.
+  // Neutral statements, such as COMMENT, count only in a file that has no others, or if they drop a protection.
   [[nodiscard]] std::vector<Purpose> purposes_of(const DraftFile& file) const {
     const bool only_neutral =
         std::ranges::all_of(file.pieces, [&](std::size_t i) { return draft_.pieces[i].neutral(); });
     std::vector<Purpose> purposes;
     for (const std::size_t index : file.pieces) {
       const Piece& piece = draft_.pieces[index];
-      if (piece.neutral() && !only_neutral) continue;
+      if (piece.neutral() && !only_neutral && std::ranges::none_of(piece.analysis.actions, may_remove_protection))
+        continue;
       if (piece.purpose) {
         purposes.push_back(*piece.purpose);
       } else if (piece.text.empty()) {
@@ -511,6 +530,7 @@ class Splitter {
   }
 
   SplitDraft draft_;
+  const SplitOptions& given_;
   std::optional<Stage> answer_;
   std::optional<Stage> decided_;  // by `migrate`, if the statements were read in context
   std::vector<std::string> notes_;
@@ -540,7 +560,7 @@ Result<SplitResult> split_as_spelled(const Migration& migration, const Schema& b
   split = splitter.split_after_refusal();
   if (split) return split;
   if (auto unbatched = without_batched_constants(migration, before, options)) return std::move(*unbatched);
-  return splitter.blame_early_cleanup(std::move(split.error()), options);
+  return splitter.blame_early_cleanup(std::move(split.error()));
 }
 
 Result<SplitResult> split_in_any_spelling(const Migration& migration, const Schema& before,

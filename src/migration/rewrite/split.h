@@ -74,6 +74,8 @@ struct SplitOptions {
   bool is_later_part = false;     // of a file with its own transactions, so `earlier` is not all that precedes it
   bool both = false;              // --stage both without a line, until with_scoped_answers() has found its lines
   std::set<std::size_t> oversized = {};  // the lines whose statements `check` rejects for their size
+  // Set by split: the lines whose constraints are added NOT VALID, in the transaction that drops their predecessors.
+  std::set<std::size_t> swapped = {};
   // By key_of(): the tables whose rows change in batches in that stage, whatever the size of the change.
   std::set<std::pair<Stage, std::string>> batched = {};
 
@@ -122,6 +124,8 @@ struct SplitSource {
   bool is_movable_key = false;    // the statement adds or removes a key, which an answer can do before the deployment
   std::string drops_key_of = {};  // key_of() the table, if the statement drops a unique key
   std::string adds_key_to = {};   // the same, if it adds one
+  std::set<std::size_t> successor_lines = {};  // of the statements that replace what it removes
+  bool widens_key = false;                     // see questions/widened_keys.h
 };
 
 struct SplitResult {

@@ -36,6 +36,7 @@
 #include "workflow/check/tenant_checks.h"
 #include "workflow/database_access.h"
 #include "workflow/lint/lint.h"
+#include "workflow/pending/gap_checks.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 #include "workflow/text/migration_summary.h"
@@ -356,6 +357,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
       SYZYGY_TRY(or_exit(kExitUsage, check_stale_steps(config, report.base, files, listing, *migrations)));
   std::ranges::copy(stale, std::back_inserter(report.problems));
   if (!stale.empty()) return report;  // objections to such steps would only mislead
+  std::ranges::move(check_gaps(context, files, *migrations), std::back_inserter(report.problems));
   const auto crossings = check_tenant_boundary(context, listing, *migrations, pending);
   std::ranges::copy(crossings, std::back_inserter(report.problems));
   const auto format = migration::choose_format(listing, config.format);

@@ -5,13 +5,17 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "base/escaping.h"
 #include "base/shell.h"
+#include "migration/rewrite/step_gaps.h"
+#include "migration/source/amendment.h"
 #include "migration/source/steps.h"
 #include "workflow/check/replay_setup.h"
 #include "workflow/edit/split.h"
+#include "workflow/pending/gap_checks.h"
 #include "workflow/pending/steps_checks.h"
 
 namespace syzygy::workflow {
@@ -104,6 +108,37 @@ CheckProblem faulty_steps(const Migration& step, const Error& failed) {
           {.file = file.original.up.path, .problem = sanitize_line(problem), .fixes = fixes_for_step(step, failed)}};
 }
 
+// Applies the branch's steps, and compares the catalog before and after each.
+class GapWatch {
+ public:
+  explicit GapWatch(schema::Replay& replay) : replay_(replay) {}
+
+  Result<void> apply(const PlannedStep& planned, const Migration& step) {
+    const schema::ProtectionRows before = SYZYGY_TRY(replay_.read_protections());
+    SYZYGY_TRY(replay_.apply(planned, {}));
+    const schema::ProtectionRows after = SYZYGY_TRY(replay_.read_protections());
+    auto& [file, history] = histories_[step.steps_file->path];
+    file = step.steps_file.get();
+    history.record(step.step, before, after);
+    return {};
+  }
+
+  // A corrected migration may have begun, so its steps only get a warning.
+  [[nodiscard]] std::optional<CheckProblem> first_problem(const Context& context) const {
+    for (const auto& [file, history] : histories_ | std::views::values) {
+      const std::vector<migration::Gap> gaps = history.gaps();
+      if (gaps.empty() || !migration::is_one_transaction(file->original)) continue;
+      if (!migration::is_amended(file->original.up)) return gap_problem(*file, gaps);
+      warn_of_gaps(context, *file, gaps);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  schema::Replay& replay_;
+  std::map<std::string, std::pair<const migration::StepsFile*, schema::ProtectionHistory>> histories_;  // by path
+};
+
 }  // namespace
 
 Result<std::optional<CheckProblem>> replay_branch(const Context& context, const CheckReport& report) {
@@ -113,26 +148,27 @@ Result<std::optional<CheckProblem>> replay_branch(const Context& context, const 
   auto steps = SYZYGY_TRY(schema::pending_steps(files.directory, {}, replay_request(context)));
   steps = sorted_by(std::move(steps), place_of);
   const auto replay = SYZYGY_TRY(schema::Replay::open(replay_options(context, files)));
+  GapWatch watch(*replay);
   for (const PlannedStep& step : steps) {
-    const auto applied = replay->apply(step, {});
+    const Migration* current = place_of(step) > 0 ? migration::find_migration(files.directory, step.step.id) : nullptr;
+    const bool is_step_of_branch = current != nullptr && current->step > 0;
+    const auto applied = is_step_of_branch ? watch.apply(step, *current) : replay->apply(step, {});
     if (applied) continue;
-    const Migration* failed = migration::find_migration(files.directory, step.step.id);
-    const bool is_step_of_branch = place_of(step) > 0 && failed != nullptr && failed->step > 0;
     if (!is_step_of_branch || applied.error().reason != "MIGRATION_FAILED") return std::unexpected(applied.error());
 
-    if (needs_its_database(context, *failed->steps_file)) {
+    if (needs_its_database(context, *current->steps_file)) {
       return failure(
           ErrorCode::kFailedPrecondition, "MIGRATION_FAILED",
           step.file + " was written with --database, for objects that no migration creates, and fails without them: " +
               metadata_of(applied.error(), "cause"));
     }
-    const StepId id = migration::migration_id(failed->id);
+    const StepId id = migration::migration_id(current->id);
     const auto as_written = SYZYGY_TRY(steps_up_to_original(context, files.directory, id, place_of));
     SYZYGY_TRY(replay->reset());
     SYZYGY_TRY(replay->apply_all(as_written));
-    return faulty_steps(*failed, applied.error());
+    return faulty_steps(*current, applied.error());
   }
-  return std::nullopt;
+  return watch.first_problem(context);
 }
 
 }  // namespace syzygy::workflow

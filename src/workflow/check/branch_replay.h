@@ -12,8 +12,9 @@
 
 namespace syzygy::workflow {
 
-// The problem STEPS_FAIL, if a step of the branch fails although its migration runs as written. `report` has the order
-// of the release. Every other failure is an error: those of read_project(), make_plan() and schema::Replay.
+// The problem STEPS_FAIL, if a step of the branch fails although its migration runs as written, or STEPS_GAP, if
+// the catalog lacks a protection between two steps. `report` has the order of the release.
+// Every other failure is an error: those of read_project(), make_plan() and schema::Replay.
 Result<std::optional<CheckProblem>> replay_branch(const Context& context, const CheckReport& report);
 
 }  // namespace syzygy::workflow

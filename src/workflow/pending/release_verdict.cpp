@@ -10,6 +10,7 @@
 #include "migration/rules/rules.h"
 #include "migration/rules/verdict/fixes.h"
 #include "migration/rules/verdict/verdict.h"
+#include "workflow/pending/gap_checks.h"
 #include "workflow/pending/steps_checks.h"
 #include "workflow/project.h"
 
@@ -95,8 +96,9 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
                            const migration::MigrationPlan& plan, const HoldsData& holds_data) {
   const Config& config = context.config;
   const bool needs_steps = config.steps_files && !config.local;
-  if (!config.revert_to.empty() || !plan.first_deployment_reason.empty() || (!config.pre_deploy && !needs_steps))
-    return {};
+  if (!config.revert_to.empty() || !plan.first_deployment_reason.empty()) return {};
+  warn_of_pending_gaps(context, directory, plan);
+  if (!config.pre_deploy && !needs_steps) return {};
   migration::VerdictOptions options = verdict_options(config);
   options.blocking = options.blocking && needs_steps;
   options.quit = context.quit;

@@ -13,6 +13,7 @@
 #include "migration/rewrite/sql/action_undo.h"
 #include "migration/rules/linter/ignore.h"
 #include "migration/rules/rules.h"
+#include "migration/schema/protection_tracker.h"
 #include "migration/sql/generated/validation.h"
 #include "migration/sql/text/keywords.h"
 
@@ -121,7 +122,7 @@ class KeyDropChooser {
     const auto takes_its_name = [&](const Action& action) {
       return action.is<op::AddConstraint>() && action.part == key.constraint.name;
     };
-    if (key.is_named && any_action_before(draft_.up.last, takes_its_name)) return false;
+    if ((key.is_named && any_action_before(draft_.up.last, takes_its_name)) || has_late_successor(key)) return false;
     return !is_ignored(drop.statement, question) && !guards_copied_references(key);
   }
 
@@ -157,21 +158,24 @@ class KeyDropChooser {
     }
   }
 
-  // The key that replaces it comes along, so that the table is never without one.
   void classify_as_early(const EarlyKeyDrop& drop) {
-    const Action& own = draft_.effects[drop.statement].actions[drop.action];
-    for (std::size_t i = drop.statement; i < draft_.up.last; ++i) {
-      const Actions& actions = draft_.effects[i].actions;
-      ClassifiedStatement& classified = draft_.classified[i];
-      for (std::size_t k = 0; k < actions.size(); ++k) {
-        const bool replaces_key = drop.key.is_foreign() && related(actions[k].object, drop.key.table) &&
-                                  related(actions[k].other, drop.key.parent()) &&
-                                  std::ranges::equal(columns_of(actions[k]), drop.key.constraint.columns);
-        if (&actions[k] != &own && !replaces_key) continue;
-        classified.actions[k].classification = {Verdict::kPreDeploy, "changes a key that new code would notice"};
-        classified.whole = combined(classified.actions);
-      }
-    }
+    ClassifiedStatement& classified = draft_.classified[drop.statement];
+    classified.actions[drop.action].classification = {Verdict::kPreDeploy, "changes a key that new code would notice"};
+    classified.whole = combined(classified.actions);
+  }
+
+  // The key stays until its successors exist, and only the author can move those before the deployment.
+  [[nodiscard]] bool has_late_successor(const LeavingKey& key) const {
+    std::vector<PlacedAction> actions;
+    for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) place_actions(draft_.effects[i], i, actions);
+    const auto is_late = [&](const Lifetime& successor) {
+      return draft_.classified[successor.added.value_or(0)].whole.verdict != Verdict::kPreDeploy;
+    };
+    return std::ranges::any_of(successions_in(lifetimes_in(actions, draft_.directory)),
+                               [&](const Succession& succession) {
+                                 return succession.old.protection.name == key.constraint.name &&
+                                        std::ranges::any_of(succession.successors, is_late);
+                               });
   }
 
   [[nodiscard]] bool any_action_before(std::size_t end, const std::function<bool(const Action&)>& matches) const {

@@ -7,6 +7,7 @@
 
 #include "migration/rewrite/questions/refusal.h"
 #include "migration/rewrite/questions/replaced_keys.h"
+#include "migration/rewrite/questions/widened_keys.h"
 #include "migration/rewrite/schedule/batched_changes.h"
 #include "migration/rules/common/late_changes.h"
 #include "migration/rules/linter/ignore.h"
@@ -26,7 +27,8 @@ class StatementOrigins {
                    std::span<const Migration> directory)
       : dialect_(dialect), directory_(directory), unknown_{"", {original.up.first_line, 1}} {
     const auto add = [&](const Statement& statement, const SplitSource& source) {
-      const SplitSource origin{"", source.place, source.is_movable_key, source.drops_key_of, source.adds_key_to};
+      SplitSource origin = source;
+      origin.sql.clear();
       by_text_.try_emplace(statement.text, origin);
       by_excerpt_.try_emplace(excerpt(dialect, statement.text, kObjectionStatementBytesMax), origin);
     };
@@ -89,6 +91,14 @@ std::string_view early_key_answer(std::string_view rule) {
   return found != kAnswers.end() ? found->second : std::string_view();
 }
 
+// It continues the rule's condition. The successors get the answer too, because they may reject old code's rows.
+Fix replace_early_fix(const SplitSource& removal) {
+  std::set<std::size_t> lines = removal.successor_lines;
+  lines.insert(removal.place.line);
+  return split_fix("and old code's rows satisfy the new constraint, replace the old one before the deployment",
+                   fmt::format("--stage {}=pre_deploy", fmt::join(lines, "=pre_deploy --stage ")));
+}
+
 // `answer` is the stage that the author has given for the statement. It has not settled this question, but may be
 // needed for another. `flag` precedes a stage that answers only this one.
 std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSource& source, std::optional<Stage> answer,
@@ -99,6 +109,8 @@ std::vector<Fix> fixes_for_question(const Objection& objection, const SplitSourc
   if (!early_key.empty() && source.is_movable_key &&
       (!answer || (objection.rule == kLateCascade.id && answer == objection.stage)))
     change = split_fix(std::string(early_key), flag + "pre_deploy");
+  if (!answer && objection.rule == kLateCheckDrop.id && !source.successor_lines.empty())
+    change = replace_early_fix(source);
   if (!answer && objection.rule == kRejectingTrigger.id)
     change = split_fix("create the trigger once old code has stopped", flag + "post_deploy");
   std::vector<Fix> fixes;
@@ -182,6 +194,16 @@ bool advise_on_replaced_key(Objection& refusal, const SplitSource& drop, std::sp
   if (late == sources.end()) return false;
   refusal.fixes.insert(refusal.fixes.begin(), keep_both_keys_fix(drop.place.line, late->place.line));
   return true;
+}
+
+// Lets the answer about widened keys reach each of their statements. Returns whether other lines have questions too.
+bool share_question(std::span<const SplitSource> sources, std::map<std::size_t, Stage>& questions) {
+  std::set<std::size_t> lines;
+  for (const SplitSource& source : sources) {
+    if (source.widens_key) lines.insert(source.place.line);
+  }
+  for (const std::size_t line : lines) questions.try_emplace(line, Stage::kPostDeploy);
+  return questions.size() > lines.size();
 }
 
 // For an objection to a block, whose text has changed since it was a piece.
@@ -307,8 +329,22 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
     if (objection.stops_split && takes_stage && objection.rule != kStageAmbiguous.id)
       verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
   }
+  const auto is_about_widening = [&](const Objection& objection) {
+    return origins.of(objection).widens_key && is_about_stage_of_key(objection.rule) && !objection.staged_by_author &&
+           !options.organize;
+  };
+  const auto widening = std::ranges::find_if(objections, is_about_widening);
+  const bool widens_by_line = widening != objections.end() && share_question(sources, verdict.questions);
   const bool by_line = verdict.questions.size() > 1 || !options.answers.empty();
   for (const Objection& objection : objections) {
+    if (is_about_widening(objection)) {
+      if (&objection != &*widening) continue;
+      const Diagnostic first =
+          diagnostic_of(about_original(objection, original, origins.of(objection), options, by_line));
+      verdict.refusals.push_back(
+          question_about_widened_keys(first, sources, widens_by_line || !options.answers.empty()));
+      continue;
+    }
     const bool is_authors = (options.organize || objection.staged_by_author) && !objection.comes_first();
     if (is_authors || !objection.stops_split) {
       verdict.notes.push_back(diagnostic_of(objection));

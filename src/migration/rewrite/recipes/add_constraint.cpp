@@ -39,14 +39,6 @@ bool is_key_dropped_late(const Context& context, const ObjectName& table, const 
   });
 }
 
-// The foreign key of that name must go before the key that it refers to, so its successor cannot be validated beside
-// it.
-bool goes_with_referenced_key(const Context& context, const Action& key, const std::string& name) {
-  const auto old = context.initial.dependent(key.object, name);
-  return constraint_kind(key) == ConstraintKind::kForeignKey && old &&
-         is_key_dropped_late(context, old->other, old->referenced);
-}
-
 // Old code may rely on the constraint that this one replaces, for example on its ON DELETE action.
 bool must_wait_for_drop(const Context& context, const Action& action, const std::string& name) {
   const auto replaced = context.memory.dropped_constraints.find(apart_key(action.object, name));
@@ -118,7 +110,7 @@ Replacement add_constraint(const Context& context, const Action& action, const C
     const bool alone = command_count(context.statement) == 1 && !action.part.empty();  // if so, keep its text
     return Pieces{principal_piece(Stage::kPreDeploy, 0, alone ? "" : apart->sql)};
   }
-  const bool is_swapped = stage == Stage::kPostDeploy && goes_with_referenced_key(context, action, name);
+  const bool is_swapped = context.options.swapped.contains(context.line());
   if (!on_new_column && apart->check && !restates_key(context, action) && !is_swapped) {
     Pieces pieces;
     append_verified(context, pieces, stage, action, *apart);

@@ -53,10 +53,11 @@ Replacement add_key(const Context& context, const Action& action, Stage stage, b
   const std::string name = name_for(context, action);
   const auto replaced = context.memory.dropped_constraints.find(apart_key(action.object, name));
   const bool replaces = replaced != context.memory.dropped_constraints.end();
+  const bool is_name_taken = replaces || context.options.swapped.contains(context.line());
   if (replaces && replaced->second) stage = Stage::kPostDeploy;  // old code may name the old one in ON CONFLICT
   // The index of a replaced constraint still has the name while the new one is built.
   const auto apart = unique_apart(context.statement, action.position, context.table_of(action), name,
-                                  replaces ? constraint_name(action, name, "pending") : "");
+                                  is_name_taken ? constraint_name(action, name, "pending") : "");
   if (!apart && command_count(context.statement) == 0) return context.not_taken_apart();
   if (!apart) {
     context.note(
@@ -66,7 +67,7 @@ Replacement add_key(const Context& context, const Action& action, Stage stage, b
   }
   Pieces pieces{key_index_piece(context, has_early_index ? Stage::kPreDeploy : stage, 0, action, *apart),
                 principal_piece(stage, 1, apart->constraint)};
-  if (replaces) {
+  if (is_name_taken) {
     pieces.front().rank = Piece::Rank::kScaffolding;
     pieces.back().text += keep_replica_identity(context, action, name);
   }
@@ -103,13 +104,7 @@ Replacement add_primary_key(const Context& context, const Action& action, const 
     column.part = name;
     append_not_null(context, pieces, column);
   }
-  Piece& constraint = (*key)->back();
-  if (!pieces.empty()) ++constraint.step;
-  // A table has only one, so it must follow the drop of the old one.
-  if (replaced != nullptr) {
-    constraint.acts_as.value().actions.push_back(
-        action_on(op::RenameConstraint{{name_for(context, action)}}, action.object, replaced->name));
-  }
+  if (!pieces.empty()) ++(*key)->back().step;
   std::ranges::move(**key, std::back_inserter(pieces));
   return pieces;
 }

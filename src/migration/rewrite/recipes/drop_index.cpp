@@ -25,6 +25,8 @@ Replacement drop_index(const Context& context, const Action& action, const Class
   if (!apart) return context.not_taken_apart();
   Piece drop = principal_piece(Stage::kPostDeploy, 0, apart->sql);
   drop.kind = StepKind::kDropIndex;
+  drop.text_in_transaction = std::string("DROP INDEX ") + (action.if_exists ? "IF EXISTS " : "") +
+                             context.name_beside(action, action.object.name);
   return Pieces{std::move(drop)};
 }
 

@@ -10,6 +10,7 @@
 #include "migration/rewrite/schedule/opened_rows.h"
 #include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/schedule/schedule.h"
+#include "migration/rewrite/schedule/successors.h"
 #include "migration/rules/fails_release/broad_cleanup.h"
 #include "migration/sql/analysis/readers.h"
 #include "migration/sql/generated/pattern.h"
@@ -20,12 +21,11 @@ namespace {
 
 constexpr const char* kLeftOpen = "access would be wider in between than before or afterwards";
 
-std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from, const std::string& harm,
-                              std::vector<Fix> fixes = {}) {
-  fixes.push_back(unsplit_fix());
+std::unexpected<Error> parted(const SplitDraft& draft, std::size_t statement, std::size_t from,
+                              const std::string& harm) {
   return draft.refuse(statement, "SPLIT_REFUSED",
                       "this statement would end up in a different migration than " + draft.line(from) + ", and " + harm,
-                      std::move(fixes));
+                      {unsplit_fix()});
 }
 
 Result<void> check_later_access(const SplitDraft& draft) {
@@ -105,20 +105,12 @@ Result<void> check_drops(const SplitDraft& draft) {
 
 // Whether the action removes something that exists, or takes its name away. Types have check_renamed_types().
 bool removes_existing(const Action& action, const Schema& before) {
-  if (action.is<op::DropConstraint>()) {
-    return !action.if_exists || before.table(action.object) == nullptr ||
-           before.constraint(action.object, action.part) != nullptr;
-  }
   if (action.is<op::RenameObject>()) return action.object.kind != ObjectKind::kType;
   return action.is<op::Drop>() && (!action.if_exists || before.may_exist(action));
 }
 
 // Whether `made` brings back what `gone` removes, by itself or with CASCADE.
 bool restores(const Action& made, const Action& gone, const Schema& before) {
-  if (gone.is<op::DropConstraint>()) {
-    return made.is<op::AddConstraint>() && related(made.object, gone.object) &&
-           (made.part.empty() ? servers_name(made) : made.part) == gone.part;
-  }
   if (!made.is<op::Create, op::CreateRestrictivePolicy, op::RenameObject>()) return false;
   if (!related(name_after(made), gone.object)) {
     return gone.cascade && !made.is<op::Rename, op::CreateIndex>() && !replaces(made) && !made.if_exists &&
@@ -158,7 +150,7 @@ bool renames_built_index(const SplitDraft& draft, std::size_t index, std::size_t
   return false;
 }
 
-// What the migration's transaction drops and creates again, of whatever kind, is never missing at a commit.
+// What the migration's transaction drops and creates again under its name is never missing at a commit.
 Result<void> check_recreated(const SplitDraft& draft) {
   for (std::size_t i = 0; i < draft.pieces.size() && !draft.migration.up.no_transaction; ++i) {
     const Piece& piece = draft.pieces[i];
@@ -166,15 +158,9 @@ Result<void> check_recreated(const SplitDraft& draft) {
       if (!piece.principal() || !removes_existing(gone, draft.directory)) continue;
       const auto again = restoring_piece(draft, i, gone);
       if (!again || draft.file_of(*again) == draft.file_of(i) || renames_built_index(draft, *again, i)) continue;
-      const std::string what(gone.is<op::DropConstraint>() ? "constraint"
-                             : gone.cascade                ? "dropped objects"
-                                                           : to_string(gone.object.kind));
-      std::vector<Fix> fixes;
-      if (gone.is<op::DropConstraint>())
-        fixes.push_back(
-            model_fix("if the table may lack the constraint between two steps, give the new one another name"));
+      const std::string what(gone.cascade ? "dropped objects" : to_string(gone.object.kind));
       return parted(draft, draft.pieces[*again].statement, piece.statement,
-                    "the " + what + " would be missing in between", std::move(fixes));
+                    "the " + what + " would be missing in between");
     }
   }
   return {};
@@ -395,8 +381,8 @@ Result<void> check_stages(const SplitDraft& draft) {
 }
 
 Result<void> check_files(const SplitDraft& draft) {
-  return first_refusal(draft, {check_openings, check_access, check_drops, check_renamed_types, check_recreated,
-                               check_transaction, check_bridged_tables, check_commit_groups});
+  return first_refusal(draft, {check_openings, check_access, check_drops, check_renamed_types, check_successors,
+                               check_recreated, check_transaction, check_bridged_tables, check_commit_groups});
 }
 
 }  // namespace syzygy::migration

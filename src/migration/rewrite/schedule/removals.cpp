@@ -30,6 +30,8 @@ class TouchFinder {
     if (action.is<op::DropDefault>()) column(object, action.part).needs = true;
     if (action.is<op::ValidateConstraint>()) constraint(object, action.part).needs = true;
     if (action.is<op::AddConstraint>()) name_constraint(object, action.part, is_key_kind(constraint_kind(action)));
+    if (action.is<op::AddConstraint>() && constraint_kind(action) == ConstraintKind::kPrimaryKey)
+      primary_key(object).takes_name = true;
     if (action.is<op::RenameConstraint>()) rename_constraint(action);
     bind_foreign_keys(action);
     // Overloads share a name.
@@ -57,6 +59,8 @@ class TouchFinder {
   Piece::Touch& index(const ObjectName& table, const std::string& name) {
     return whole({ObjectKind::kIndex, table.schema, name});
   }
+  // A table has only one, so a new one needs the place of the old one as if it were a name.
+  Piece::Touch& primary_key(const ObjectName& table) { return part(table, "the primary key"); }
   // A foreign key refers to it by its columns, in any order.
   Piece::Touch& key(const ObjectName& table, std::vector<std::string> columns) {
     std::ranges::sort(columns);
@@ -94,6 +98,7 @@ class TouchFinder {
     if (dropped.is_constraint) destroy(constraint(dropped.table, dropped.name));
     if (dropped.is_index()) destroy(index(dropped.table, dropped.name));
     if (dropped.is_unique()) key(dropped.table, dropped.key).destroys = true;
+    if (dropped.kind == ConstraintKind::kPrimaryKey) primary_key(dropped.table).frees_name = true;
     need(dropped.table);
     for (const std::string& name : dropped.columns) column(dropped.table, name).needs = true;
     for (const ObjectName& used : objects_named_by(dropped)) need(used);
@@ -155,7 +160,7 @@ bool may_have_dependents(const Action& removal, const SplitDraft& draft) {
          (removal.is<op::Drop>() && !belongs_to_table(removal.object.kind));
 }
 
-// A primary key that replaces another counts as the rename of a constraint, so the same holds for that.
+// The same holds for the rename of a constraint.
 bool reuses_name(const Action& action, const SplitDraft& draft) {
   const Schema& before = draft.schema;
   if (action.is<op::RenameConstraint>())

@@ -7,16 +7,19 @@
 //    why_not_after() uses them, and there a doubt does not count.
 // 3. Stages: a piece without a stage of its own goes where its conflicts require.
 // 4. Rounds: within a stage, a piece runs as early as its conflicts allow. It runs later only to keep the previous
-//    release working, or to commit with another piece, and then takes along everything that depends on it.
+//    release working, to wait for its successors, or to commit with another piece, and then takes along everything that
+//    depends on it.
 // 5. Repeats: what a statement that runs in both stages must still find after the deployment.
 //
 // draft_checks.h refuses a result in which a conflict has lost its order.
 #include "migration/rewrite/schedule/schedule.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <span>
 
+#include "migration/rewrite/schedule/coexistence.h"
 #include "migration/rewrite/schedule/removals.h"
 #include "migration/rules/common/messages.h"
 #include "migration/schema/types.h"
@@ -58,7 +61,9 @@ bool may_need_removal(const Piece& earlier, const Piece& later) {
 
 // Within a stage.
 bool stays_before(const Piece& earlier, const Piece& later) {
-  return may_need_removal(earlier, later) || tie_between(earlier, later) || must_precede(earlier, later);
+  if (tie_between(earlier, later) || may_bind_to_replaced_key(earlier, later)) return true;
+  if (can_outlast(earlier, later) || can_pass_swap(earlier, later)) return false;
+  return may_need_removal(earlier, later) || must_precede(earlier, later);
 }
 
 // COMMENT, ALTER CONSTRAINT, SET STORAGE and the like do not say which part of a table they need, so they follow
@@ -157,12 +162,13 @@ void mark_used_enum_values(std::vector<Piece>& pieces) {
 
 // Whether `piece` cannot run before the earlier one.
 bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
-  // A validation or a unique index must see the rows as the migration has left them so far.
-  const bool reads_its_rows = (piece.scans() || piece.outside()) && changes_rows(earlier);
+  // A validation, a unique index or a successor must see the rows as the migration has left them so far.
+  const bool reads_its_rows = (piece.scans() || piece.outside() || piece.adds_successor) && changes_rows(earlier);
   const bool picks_index =
       (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
-  return earlier.command == piece.command || piece.timing == Piece::Timing::kAfterAll || reads_its_rows ||
-         picks_index || stays_before(earlier, piece) || annotates(piece, earlier) || may_be_freed_by(piece, earlier);
+  return earlier.command == piece.command || earlier.succeeds(piece) || piece.timing == Piece::Timing::kAfterAll ||
+         reads_its_rows || picks_index || stays_before(earlier, piece) || annotates(piece, earlier) ||
+         may_be_freed_by(piece, earlier);
 }
 
 // ---- 2. Exceptions
@@ -222,6 +228,18 @@ bool is_indifferent_to_bridge(const Piece& earlier, const Piece& later) {
 bool index_other_columns(const Action& earlier, const Action& later) {
   return earlier.is<op::CreateIndex>() && later.is<op::CreateIndex>() && earlier.object.name != later.object.name &&
          !std::ranges::is_permutation(columns_of(earlier), columns_of(later));
+}
+
+// A key needs none of its table's other constraints, as when a new primary key waits and a wider unique key does not.
+bool adds_key_after_constraint(const Piece& earlier, const Piece& later) {
+  const auto is_other_key = [&](const Action& key) {
+    const bool is_unique =
+        key.is<op::CreateIndex, op::AddConstraint>() && constraint_kind(key) == ConstraintKind::kUnique;
+    return is_unique && !columns_of(key).empty() &&
+           !std::ranges::is_permutation(columns_of(key), columns_of(earlier.subject()));
+  };
+  return std::ranges::all_of(earlier.analysis.actions, &Action::is<op::AddConstraint, op::ValidateConstraint>) &&
+         std::ranges::all_of(later.analysis.actions, is_other_key);
 }
 
 bool is_indifferent_to_types(const Piece& piece) {
@@ -344,26 +362,6 @@ void keep_views_with_swaps(std::vector<Piece>& pieces) {
   }
 }
 
-// The table should have the old constraint until it has the new one, and the name is free only after the DROP.
-void keep_drops_with_replacements(std::vector<Piece>& pieces) {
-  for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
-    const Action& dropped = drop->analysis.actions.front();
-    if (!dropped.is<op::DropConstraint>() || drop->analysis.actions.size() > 1) continue;
-    const auto add = std::find_if(drop + 1, pieces.end(),
-                                  [&](const Piece& piece) { return does_to<op::AddConstraint>(piece, dropped); });
-    if (add == pieces.end()) continue;
-    drop->timing = Piece::Timing::kDelayed;
-    if (!drop->neutral() && drop->stage == Stage::kPostDeploy && add->principal()) add->stage = Stage::kPostDeploy;
-    if (!drop->neutral() || add->neutral()) continue;
-    // Without its foreign key, a table would miss the key's actions, and collect rows that the new key rejects.
-    const bool is_key = std::ranges::count(add->analysis.actions, ConstraintKind::kForeignKey, constraint_kind) > 0;
-    const bool needed_before = !is_key && std::any_of(drop + 1, pieces.end(), [&](const Piece& piece) {
-      return !piece.neutral() && piece.stage == Stage::kPreDeploy && must_precede(*drop, piece);
-    });
-    drop->pin_to(needed_before ? Stage::kPreDeploy : add->stage);
-  }
-}
-
 // Whether pieces[index] must precede a later piece that has this stage of its own.
 bool is_needed_in(Stage stage, const std::vector<Piece>& pieces, std::size_t index) {
   return std::ranges::any_of(std::span(pieces).subspan(index + 1), [&](const Piece& later) {
@@ -424,6 +422,63 @@ void create_with_first_use(std::vector<Piece>& pieces, std::size_t index) {
   made.round = std::max(made.round, first.value_or(0));
 }
 
+// Moves pieces[first], with those that depend on it, behind the others before pieces[end]. Returns its new index.
+std::size_t move_with_dependents(std::vector<Piece>& pieces, std::size_t first, std::size_t end, const Schema& before) {
+  const Stage stage = pieces[first].stage;
+  // [moved, piece) holds the pieces that move. Each independent piece is rotated in front of them.
+  auto moved = pieces.begin() + static_cast<std::ptrdiff_t>(first);
+  for (auto piece = moved + 1; piece < pieces.begin() + static_cast<std::ptrdiff_t>(end); ++piece) {
+    const bool follows =
+        piece->stage == stage && !piece->setting() &&
+        std::any_of(moved, piece, [&](const Piece& earlier) { return depends_on(*piece, earlier, before); });
+    if (!follows) moved = std::rotate(moved, piece, piece + 1);
+  }
+  return static_cast<std::size_t>(moved - pieces.begin());
+}
+
+// One past the last later piece that matches, and that pieces[index] can pass. Any setting but a timeout may change
+// what the piece means.
+std::size_t end_of_last(const std::vector<Piece>& pieces, std::size_t index,
+                        const std::function<bool(const Piece&)>& matches) {
+  std::size_t end = index;
+  for (std::size_t i = index + 1; i < pieces.size(); ++i) {
+    if (pieces[i].setting() && !sets_timeout(pieces[i].analysis.actions.back())) break;
+    if (matches(pieces[i])) end = i + 1;
+  }
+  return end;
+}
+
+// The successors that still follow pieces[index] depend on it, so they all commit together.
+void swap_with_successors(std::vector<Piece>& pieces, std::size_t index) {
+  Piece& removal = pieces[index];
+  std::vector<Piece*> members{&removal};
+  for (Piece& piece : std::span(pieces).subspan(index + 1)) {
+    if (piece.stage == removal.stage && piece.succeeds(removal)) members.push_back(&piece);
+  }
+  if (members.size() == 1) return;
+  for (Piece& piece : std::span(&removal, members.back() + 1)) {
+    const auto is_its_command = [&](const Piece* member) { return member->command == piece.command; };
+    piece.is_in_swap = piece.is_in_swap || std::ranges::any_of(members, is_its_command);
+    // CONCURRENTLY would divide the transaction.
+    if (piece.kind != StepKind::kDropIndex || piece.text_in_transaction.empty()) continue;
+    piece.kind = StepKind::kTransaction;
+    piece.text = piece.sql = piece.text_in_transaction;
+    piece.is_in_swap = true;
+  }
+  if (only_removes_protections(removal)) removal.timing = Piece::Timing::kDelayed;
+  commit_together(pieces, members);
+}
+
+// From the end, so that the drop of a foreign key finds the swap of the key that it refers to.
+void move_behind_successors(std::vector<Piece>& pieces, const Schema& before) {
+  for (std::size_t i = pieces.size(); i-- > 0;) {
+    if (pieces[i].replacements.empty()) continue;
+    const std::size_t end = end_of_last(
+        pieces, i, [&](const Piece& piece) { return piece.stage == pieces[i].stage && piece.succeeds(pieces[i]); });
+    swap_with_successors(pieces, move_with_dependents(pieces, i, end, before));
+  }
+}
+
 // Moves each delayed piece to just before the first piece of its stage that needs it.
 void move_delayed(std::vector<Piece>& pieces, const Schema& before) {
   for (auto piece = pieces.end(); piece != pieces.begin();) {
@@ -454,21 +509,7 @@ bool can_fail_later(const Piece& piece) {
 // Moves each final piece, with those that depend on it, behind the last piece that can fail.
 void move_final_pieces(std::vector<Piece>& pieces, const Schema& before) {
   for (std::size_t i = pieces.size(); i-- > 0;) {
-    if (!is_final(pieces[i])) continue;
-    std::size_t end = i;
-    for (std::size_t j = i + 1; j < pieces.size(); ++j) {
-      // Any other setting may change what the piece means.
-      if (pieces[j].setting() && !sets_timeout(pieces[j].analysis.actions.back())) break;
-      if (can_fail_later(pieces[j])) end = j + 1;
-    }
-    // [first, j) holds the pieces that move. Each independent piece is rotated in front of them.
-    auto first = pieces.begin() + static_cast<std::ptrdiff_t>(i);
-    for (auto piece = first + 1; piece < pieces.begin() + static_cast<std::ptrdiff_t>(end); ++piece) {
-      const bool follows =
-          piece->stage == Stage::kPostDeploy && !piece->setting() &&
-          std::any_of(first, piece, [&](const Piece& moved) { return depends_on(*piece, moved, before); });
-      if (!follows) first = std::rotate(first, piece, piece + 1);
-    }
+    if (is_final(pieces[i])) move_with_dependents(pieces, i, end_of_last(pieces, i, can_fail_later), before);
   }
 }
 
@@ -578,12 +619,14 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
+  if (can_outlast(earlier, later)) return {};
   const Action& second = later.analysis.actions.front();
   if (drops(first, ObjectKind::kTrigger) && defines_routine(second) &&
       second.get<op::CreateRoutine>().returns.contains("trigger") && before.exists(second.object)) {
     return "the trigger could call the new definition of " + describe(second.object);
   }
-  if (commute(earlier, later) || index_other_columns(first, second)) return {};
+  if (commute(earlier, later) || index_other_columns(first, second) || adds_key_after_constraint(earlier, later))
+    return {};
   if (is_indifferent_to_bridge(earlier, later)) return {};
   if (is_indifferent_to_nulls(earlier, later) || keeps_nulls(earlier, later)) return {};
   // A swap keeps the indexes and constraints that it knows, and its guard rejects any other dependent.
@@ -619,7 +662,6 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   mark_retired_overloads(pieces, before);
   keep_defaults_with_swaps(pieces);
   keep_views_with_swaps(pieces);
-  keep_drops_with_replacements(pieces);
   place_neutral(pieces);
 }
 
@@ -646,6 +688,7 @@ void rename_indexes_after_drops(std::vector<Piece>& pieces) {
 
 void assign_rounds(std::vector<Piece>& pieces, const Schema& before) {
   mark_used_enum_values(pieces);
+  move_behind_successors(pieces, before);
   move_final_pieces(pieces, before);
   move_delayed(pieces, before);
   follow_earlier_pieces(pieces, before);

@@ -22,18 +22,6 @@ bool has_shared_commits(const SplitDraft& draft) {
   return draft.options.dialect == Dialect::kPostgres && !draft.migration.up.no_transaction;
 }
 
-// Merges the groups that the members are in already.
-void commit_together(std::vector<Piece>& pieces, const std::vector<Piece*>& members) {
-  if (members.size() < 2) return;
-  const std::size_t group = std::ranges::max_element(pieces, {}, &Piece::commit_group)->commit_group + 1;
-  for (Piece* member : members) {
-    const std::size_t earlier = member->commit_group;
-    for (Piece& piece : pieces) {
-      if (&piece == member || (earlier != 0 && piece.commit_group == earlier)) piece.commit_group = group;
-    }
-  }
-}
-
 // Lets one transaction replace an object. False if the two pieces differ in their stages, and the author has chosen
 // none.
 bool replace_at_once(SplitDraft& draft, Piece& drop, Piece& creation) {
@@ -178,53 +166,6 @@ Result<void> group_overloads(SplitDraft& draft, Piece& creation) {
   return {};
 }
 
-// ---- A trigger and the one that it replaces
-
-bool fire_on_same_write(const op::CreateTrigger& one, const op::CreateTrigger& other) {
-  return (one.fires_on_insert && other.fires_on_insert) || (one.fires_on_update && other.fires_on_update) ||
-         (one.fires_on_delete && other.fires_on_delete);
-}
-
-// The trigger that the piece drops, and that would fire beside `created` until then; nullptr if there is none.
-const KnownTrigger* replaced_trigger(const SplitDraft& draft, const Piece& piece, const Action& created) {
-  for (const KnownTrigger* old : draft.directory.triggers().of(created.on)) {
-    const auto drops_it = [&](const Action& drop) {
-      if (drops(drop, ObjectKind::kTrigger)) return drop.object.name == old->name && same_object(drop.on, old->table);
-      return drops(drop, ObjectKind::kFunction) && drop.cascade && same_object(drop.object, old->definition.function);
-    };
-    const bool fires_too = old->name != created.object.name && old->fires_for_application() &&
-                           fire_on_same_write(old->definition, created.get<op::CreateTrigger>());
-    if (fires_too && std::ranges::any_of(piece.analysis.actions, drops_it)) return old;
-  }
-  return nullptr;
-}
-
-std::unexpected<Error> ask_about_replaced_trigger(const SplitDraft& draft, const Piece& drop, const KnownTrigger& old,
-                                                  const Action& created) {
-  return refusal_at(
-      Dialect::kPostgres, draft.migration.up.path, draft.up.statements[drop.statement],
-      {"SPLIT_STAGE_NEEDED",
-       "drops trigger " + old.name + " after creating " + describe(created.object) + ". While both exist, a write to " +
-           describe(old.table) + " fires both",
-       "Should the new trigger replace the old one before or after the deployment?",
-       {stage_fix("if old code works with only the new trigger, replace the trigger before the deployment",
-                  Stage::kPreDeploy),
-        stage_fix("if new code works with only the old trigger, replace the trigger once old code has stopped",
-                  Stage::kPostDeploy),
-        edit_fix("if both triggers may fire during the deployment, move the drop to a later migration")}});
-}
-
-Result<void> group_replaced_triggers(SplitDraft& draft, Piece& creation) {
-  for (Piece& drop : draft.pieces) {
-    // check_stages() refuses a drop that comes first.
-    if (drop.statement <= creation.statement) continue;
-    const KnownTrigger* old = replaced_trigger(draft, drop, creation.subject());
-    if (old != nullptr && !replace_at_once(draft, drop, creation))
-      return ask_about_replaced_trigger(draft, drop, *old, creation.subject());
-  }
-  return {};
-}
-
 // ---- Replaced code
 
 // Whether the action changes what the application's statements run.
@@ -277,7 +218,6 @@ Result<void> group_dependent_statements(SplitDraft& draft) {
   for (Piece& piece : draft.pieces) {
     if (!piece.principal()) continue;
     if (piece.subject().is<op::Lock>()) group_with_lock(draft, piece);
-    if (piece.subject().is<op::CreateTrigger>()) SYZYGY_TRY(group_replaced_triggers(draft, piece));
     if (piece.subject().is<op::CreateRoutine>()) SYZYGY_TRY(group_overloads(draft, piece));
   }
   return {};

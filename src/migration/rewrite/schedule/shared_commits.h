@@ -14,14 +14,12 @@ namespace syzygy::migration {
 // Call it before the statements are cut into pieces.
 void keep_fills_whole_for_triggers(SplitDraft& draft);
 
-// Groups the following. Call it before assign_stages(), because an answer about the last two sets their stage.
+// Groups the following. Call it before assign_stages(), because an answer about the last one sets its stage.
 //
 // - A fill, the statement whose lock covers it, and the trigger that takes over from it. A write between them would be
 //   missed:  ADD COLUMN handle; UPDATE users SET handle = ...; CREATE TRIGGER set_handle ...
 // - A LOCK, and the later statements that use rows and that no recipe has replaced:
 //   LOCK orders; INSERT INTO archive SELECT * FROM orders; DELETE FROM orders
-// - A trigger, and the later drop of another that fires on the same writes. Both would fire in between:
-//   CREATE TRIGGER count_v2 ...; DROP TRIGGER count_v1 ...
 // - A routine, and the drop of an overload whose calls it would make ambiguous:
 //   CREATE FUNCTION gross(net int, rate int DEFAULT 2) ...; DROP FUNCTION gross(int)
 //

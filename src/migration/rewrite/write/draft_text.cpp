@@ -99,6 +99,14 @@ std::string ignores_of_split(const SplitDraft& draft, const Piece& piece, const 
   if (is_kept_unique(draft, piece)) text += "-- syzygy:ignore new-unique because old code cannot violate it\n";
   if (drops_restored_key(draft, piece, file))
     text += "-- syzygy:ignore drop-unique because an equivalent key replaces it\n";
+  const auto allows_null = [](const Piece::Replacement& one) {
+    return one.old.is_not_null() && !one.successor.is_not_null();
+  };
+  if (piece.stage == Stage::kPostDeploy && draft.migration.up.stage != piece.stage &&
+      std::ranges::any_of(piece.replacements, allows_null))
+    text += "-- syzygy:ignore late-addition because NOT NULL stays until its successor exists\n";
+  if (piece.is_in_swap && !piece.text_in_transaction.empty())
+    text += "-- syzygy:ignore drop-index because the swap must be atomic, and its lock is brief\n";
   for (const Action& action : piece.analysis.actions) {
     const std::string_view rule = rule_misled_by_split(draft, action, file);
     if (!rule.empty()) text += "-- syzygy:ignore " + std::string(rule) + " because the column is new\n";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "migration/rewrite/questions/widened_keys.h"
 #include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
@@ -47,12 +48,18 @@ bool takes_effect(const Piece& piece) {
 std::vector<SplitSource> sources_of(const SplitDraft& draft) {
   std::vector<SplitSource> sources;
   sources.reserve(draft.pieces.size());
+  const std::set<std::size_t> widened = statements_of_widened_keys(draft);
   for (const Piece& piece : draft.pieces) {
     // The block that adds a foreign key is ordered as the author's statement, but judged as it is written.
     const std::string& sql = piece.kind == StepKind::kAddKey ? piece.text : piece.sql;
     const bool is_movable = draft.movable_keys.contains(piece.statement) || adds_movable_key(draft, piece.statement);
     SplitSource& source =
         sources.emplace_back(SplitSource{sql, draft.up.statements[piece.statement].place, is_movable});
+    source.widens_key = widened.contains(piece.statement);
+    for (const Piece& other : draft.pieces) {
+      if (other.succeeds(piece) && other.stage == Stage::kPostDeploy)
+        source.successor_lines.insert(draft.up.statements[other.statement].place.line);
+    }
     for (const Action& action : piece.analysis.actions) {
       if (const auto key = key_dropped_by(action, draft.schema)) source.drops_key_of = key_of(key->table);
       if (const auto key = key_added_by(action)) source.adds_key_to = key_of(key->table);

@@ -16,13 +16,23 @@ bool is_replaced_by_overload(const Action& drop, const Subject& subject) {
   });
 }
 
+// No code can call a trigger function, so only its triggers matter.
+bool gives_way_to_trigger(const Action& drop, const Subject& subject) {
+  const Routine* old = drops(drop, ObjectKind::kFunction) ? subject.schema.routine(drop) : nullptr;
+  if (old == nullptr || !old->returns.contains("trigger")) return false;
+  return subject.any_nearby([&](const Action& action, const Statement& statement) {
+    const auto index = static_cast<std::size_t>(&statement - subject.statements.data());
+    return action.is<op::CreateTrigger>() && subject.given.in_one_transaction(index, subject.index);
+  });
+}
+
 void check_drop_routine_or_type(const Action& action, const Subject& subject, Report& report) {
   const bool ours = drops(action, ObjectKind::kFunction) || drops(action, ObjectKind::kType) ||
                     drops(action, ObjectKind::kDomain) || drops(action, ObjectKind::kSequence) ||
                     drops(action, ObjectKind::kExtension);
   if (!ours) return;
   if (is_recreated_later(action.object, subject) || is_named_here(action.object, subject)) return;
-  if (is_replaced_by_overload(action, subject)) return;
+  if (is_replaced_by_overload(action, subject) || gives_way_to_trigger(action, subject)) return;
   report.add("drops " + describe(action.object) + " while old code may still use it");
 }
 

@@ -48,6 +48,17 @@ bool takes_over_action(const KnownConstraint& key, const LeavingKey& leaving) {
          (key.on_delete.empty() && key.since >= leaving.replaced_since);
 }
 
+// Whether the key gains required columns, such as a tenant's ID. A row that satisfies both has the same parent in each.
+bool widens_with_action(const KnownTable& table, const KnownConstraint& key, const KnownConstraint& dropped) {
+  const auto is_old_or_required = [&](const std::string& name) {
+    const KnownColumn* column = table.column(name);
+    return std::ranges::count(dropped.columns, name) > 0 || (column != nullptr && column->not_null);
+  };
+  const auto is_kept = [&](const std::string& name) { return std::ranges::count(key.columns, name) > 0; };
+  return key.on_delete == dropped.on_delete && key.columns.size() > dropped.columns.size() &&
+         std::ranges::all_of(dropped.columns, is_kept) && std::ranges::all_of(key.columns, is_old_or_required);
+}
+
 // A column whose name another one takes, as at the end of a type change, is never missing.
 bool is_dropped_column(const LeavingKey& key, const std::string& column, const LaterDrops& later) {
   return later.has_column(key.table, column) && later.schema().column(key.table, column) == nullptr;
@@ -191,7 +202,8 @@ RowChange change_to_kept_rows(const LeavingKey& key, const LaterDrops& later) {
   if (!dropped_column_of(key, later)) {  // acts_differently() and rejects_new_orphans() cover the other actions
     const KnownTable* table = table_with_columns(key, later.schema());
     const bool is_replaced = has_foreign_key(table, key, [&](const KnownConstraint& other) {
-      return other.columns == dropped.columns && has_same_parent(other, key, later) && takes_over_action(other, key);
+      const bool is_restated = other.columns == dropped.columns && takes_over_action(other, key);
+      return has_same_parent(other, key, later) && (is_restated || widens_with_action(*table, other, dropped));
     });
     return table != nullptr && !is_replaced && dropped.on_delete == "CASCADE" ? RowChange::kDeletes : RowChange::kNone;
   }
