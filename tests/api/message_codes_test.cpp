@@ -31,6 +31,13 @@ TEST(MessageCodes, TheAppliersHintReplacesTheGeneralOneAndIsOneLine) {
       testing::EndsWith("rolled back.\nhint: An administrator can run: GRANT a TO b;"));
 }
 
+TEST(MessageCodes, AFailureNamesTheStepsThatStayApplied) {
+  const auto after = [](const char* steps) { return describe({"STEP_LOCK_HELD", {{"applied_steps", steps}}}); };
+  EXPECT_EQ(after("1"), "another run holds the step lock\nStep 1 of the migration stays applied.");
+  EXPECT_EQ(after("23"), "another run holds the step lock\nSteps 1 to 23 of the migration stay applied.");
+  EXPECT_EQ(after("MARKER"), "another run holds the step lock");
+}
+
 TEST(MessageCodes, AnUnknownErrorKeepsOnlyItsState) {
   EXPECT_THAT(describe({"STATEMENT_FAILED", {{"error", "FEHLER: MARKER"}, {"sql_state", "22P02"}}}),
               testing::MatchesRegex("the error text is omitted [^M]* \\(SQLSTATE 22P02\\)"));

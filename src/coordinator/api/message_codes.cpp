@@ -150,7 +150,7 @@ struct Rule {
   Kept (*keep)(std::string_view);
 };
 
-// Any message may also have error, sql_state, file, line, leftover and hint, which Rendering handles.
+// Any message may also have error, sql_state, file, line, leftover, applied_steps and hint, which Rendering handles.
 constexpr Rule kRules[] = {
     {"step", as_name},           {"source", as_name},          {"exception", as_name},     {"reason", as_name},
     {"command", as_name},        {"option", as_name},          {"cause", as_name},         {"database", as_name},
@@ -167,6 +167,7 @@ constexpr Rule kRules[] = {
 constexpr Sentence kLeftovers[] = {
     {"NOTHING", "The migration was rolled back."},
     {"SOME", "The migration is partly applied."},
+    {"NOT_REVERTED", "The attempt to revert the migration was rolled back."},
     {"UNKNOWN", "The statement committed an unknown part of its work."},
 };
 
@@ -200,6 +201,7 @@ class Rendering {
     if (!sql_state_.empty()) text.append(" (SQLSTATE ").append(sql_state_).append(")");
     const auto* leftover = std::ranges::find(kLeftovers, given("leftover"), &Sentence::code);
     if (leftover != std::end(kLeftovers)) text.append("\n").append(leftover->text);
+    text.append(applied_steps());
     if (const std::string advice = hint(); !advice.empty()) text.append("\nhint: ").append(advice);
     if (error_ && error_->kept != given("error")) text.append("\n").append(kSeeFullError);
     return text;
@@ -216,6 +218,14 @@ class Rendering {
     if (argument == "error") return error_ ? error_->kept : std::string(kErrorOmitted);
     const auto* rule = std::ranges::find(kRules, argument, &Rule::argument);
     return rule == std::end(kRules) ? std::nullopt : rule->keep(given(argument));
+  }
+
+  // The steps of the failed step's migration that have committed before it.
+  [[nodiscard]] std::string applied_steps() const {
+    const std::int64_t count = parse_count(given("applied_steps")).value_or(0);
+    if (count == 0) return {};
+    return count == 1 ? "\nStep 1 of the migration stays applied."
+                      : "\nSteps 1 to " + std::to_string(count) + " of the migration stay applied.";
   }
 
   [[nodiscard]] std::string hint() const {

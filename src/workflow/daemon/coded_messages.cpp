@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "migration/source/step_identity.h"
+
 namespace syzygy::workflow {
 namespace {
 
@@ -20,9 +22,12 @@ CodedMessage coded_error(const Error& error) {
   return CodedMessage{"APPLIER_FAILED", {{"reason", error.reason}}};
 }
 
-const char* leftover_of(const applier::StepFailed& failure) {
+// Of the whole migration, whose earlier steps have committed.
+const char* leftover_of(const Step& step, const applier::StepFailed& failure) {
   if (failure.unfinished) return "UNKNOWN";
-  return failure.nothing_left ? "NOTHING" : "SOME";
+  if (!failure.nothing_left) return "SOME";
+  if (step.direction == Direction::kDown) return "NOT_REVERTED";
+  return migration::is_later_step(step.id) ? "SOME" : "NOTHING";
 }
 
 }  // namespace
@@ -36,11 +41,11 @@ v1::CodedMessage to_proto(const CodedMessage& message) {
   return out;
 }
 
-CodedMessage coded_failure(const applier::StepFailed& failure) {
+CodedMessage coded_failure(const Step& step, const applier::StepFailed& failure) {
   CodedMessage coded = failure.coded;
   coded.arguments.insert({{"file", failure.file},
                           {"line", failure.line > 0 ? std::to_string(failure.line) : ""},
-                          {"leftover", leftover_of(failure)}});
+                          {"leftover", leftover_of(step, failure)}});
   return coded;
 }
 

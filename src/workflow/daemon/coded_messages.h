@@ -13,7 +13,7 @@ namespace syzygy::workflow {
 v1::CodedMessage to_proto(const CodedMessage& message);
 
 // The cause, with its place and with what the step has left in the database.
-CodedMessage coded_failure(const applier::StepFailed& failure);
+CodedMessage coded_failure(const Step& step, const applier::StepFailed& failure);
 
 // The answer of a process that was elected and cannot apply.
 Claimed declined_claim(std::string reason, const CodedMessage& coded);

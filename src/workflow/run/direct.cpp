@@ -50,7 +50,8 @@ Ended direct_interruption(const Context& context) {
 struct DirectEnding {
   const Context& context;
   const Migrations& migrations;
-  std::string step;  // at which it ended
+  std::string step;           // at which it ended
+  std::string applied_steps;  // see applied_steps_line()
 
   Ended operator()(const applier::Completed&) const { return direct_end(kExitOk, ""); }
   Ended operator()(const applier::Changed& changed) const {
@@ -60,14 +61,18 @@ struct DirectEnding {
     return direct_end(kExitFailed, "another run claimed the target during step " + step + "; rerun this command");
   }
   Ended operator()(const applier::StepFailed& failed) const {
-    return direct_end(kExitFailed, migrations.failure_text(StepId{step}, failed));
+    return direct_end(kExitFailed, migrations.failure_text(StepId{step}, failed) + applied_steps);
   }
-  Ended operator()(const applier::Cancelled&) const { return direct_interruption(context); }
+  Ended operator()(const applier::Cancelled&) const {
+    Ended ended = direct_interruption(context);
+    ended.message += applied_steps;
+    return ended;
+  }
   Ended operator()(const applier::NotPending&) const {
     return direct_end(kExitFailed, "step " + step + " is no longer pending; rerun this command");
   }
   Ended operator()(const applier::ConnectionUnstable& unstable) const {
-    return direct_end(kExitFailed, unstable_text(step, unstable));
+    return direct_end(kExitFailed, unstable_text(step, unstable) + applied_steps);
   }
   Ended operator()(const applier::PartlyApplied&) const {
     const migration::CommandFlags flags = command_flags(context.config);
@@ -75,7 +80,7 @@ struct DirectEnding {
                       partly_applied_text(step) + ". Inspect the database. If the step is complete, run " +
                           migration::suggest(migration::suggested::kHistoryAdopt, flags, {"--at", step}) +
                           "; if it can run again, run " +
-                          migration::suggest(migration::suggested::kHistoryRepair, flags, {step}));
+                          migration::suggest(migration::suggested::kHistoryRepair, flags, {step}) + applied_steps);
   }
   Ended operator()(const applier::Unsettled& unsettled) const {
     return direct_end(kExitIndeterminate,
@@ -289,8 +294,8 @@ applier::RunRequest direct_request(const Config& config, history::RunInfo run,
 
 Ended end_of_direct_run(const Context& context, const Migrations& migrations, const migration::MigrationPlan& plan,
                         const applier::RunSummary& summary) {
-  const std::string step = summary.index < plan.steps.size() ? plan.steps[summary.index].step.id.value : "";
-  Ended ended = std::visit(DirectEnding{context, migrations, step}, summary.ending);
+  const Step step = summary.index < plan.steps.size() ? plan.steps[summary.index].step : Step{};
+  Ended ended = std::visit(DirectEnding{context, migrations, step.id.value, applied_steps_line(step)}, summary.ending);
   ended.steps_done = summary.index;
   ended.by_this_process = summary.index > 0;
   return ended;

@@ -22,6 +22,17 @@ RunReported failed_run(const RunPosition& at, std::string message, const CodedMe
   return report;
 }
 
+// Tells this process's user, and through the daemon every waiting one, which steps of the migration have committed.
+RunReported with_applied_steps(RunReported report, const RunPosition& at) {
+  const Step& step = at.plan.steps[at.index];
+  const std::size_t applied = steps_applied_before(step);
+  if (applied == 0) return report;
+  if (report.local_message.empty()) report.local_message = report.result.message;
+  report.local_message += applied_steps_line(step);
+  (*report.result.coded_message.mutable_arguments())["applied_steps"] = std::to_string(applied);
+  return report;
+}
+
 struct RunEndOf {
   const RunPosition& at;
   const Context& context;
@@ -57,7 +68,7 @@ struct RunEndOf {
   }
 
   RunEnd operator()(const applier::StepFailed& failure) const {
-    CodedMessage coded = coded_failure(failure);
+    CodedMessage coded = coded_failure(at.plan.steps[at.index], failure);
     if (const auto hint = coded.arguments.find("hint"); hint != coded.arguments.end()) {
       hint->second = migrations.in_tool_syntax(hint->second);
     }
@@ -68,14 +79,16 @@ struct RunEndOf {
       report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
       report.exit_code = kExitIndeterminate;
     }
-    return report;
+    return with_applied_steps(std::move(report), at);
   }
 
   RunEnd operator()(const applier::Cancelled& cancelled) const {
     if (at.timed_out) {
-      return failed_run(at, "stopped after --apply-timeout " + duration_text(at.apply_timeout) + ", rolled back",
-                        CodedMessage{"APPLY_TIMEOUT", {{"limit", in_milliseconds(at.apply_timeout)}}},
-                        "; raise --apply-timeout and rerun this command");
+      RunReported report =
+          failed_run(at, "stopped after --apply-timeout " + duration_text(at.apply_timeout) + ", rolled back",
+                     CodedMessage{"APPLY_TIMEOUT", {{"limit", in_milliseconds(at.apply_timeout)}}},
+                     "; raise --apply-timeout and rerun this command");
+      return with_applied_steps(std::move(report), at);
     }
     RunLeft left;
     left.reason = at.severed ? "aborted" : "interrupted by a signal";
@@ -100,9 +113,10 @@ struct RunEndOf {
   }
 
   RunEnd operator()(const applier::ConnectionUnstable& unstable) const {
-    return failed_run(
+    RunReported report = failed_run(
         at, unstable_text(step_id(at), unstable),
         CodedMessage{"CONNECTION_UNSTABLE", {{"count", std::to_string(unstable.losses)}, {"step", step_id(at)}}});
+    return with_applied_steps(std::move(report), at);
   }
 
   RunEnd operator()(const applier::PartlyApplied&) const {
@@ -111,7 +125,7 @@ struct RunEndOf {
     report.result.result = v1::ReportRequest::RESULT_INDETERMINATE;
     report.result.session_ended = false;
     report.exit_code = kExitIndeterminate;
-    return report;
+    return with_applied_steps(std::move(report), at);
   }
 
   RunEnd operator()(const applier::Unsettled& unsettled) const {

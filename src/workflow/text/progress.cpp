@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "migration/source/orm_facts.h"
 #include "migration/source/project_orm.h"
+#include "migration/source/step_identity.h"
 #include "workflow/daemon/coded_messages.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/backfill_report.h"
@@ -103,6 +104,20 @@ applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan,
       reporter.warn(advice);
   };
   return observer;
+}
+
+std::size_t steps_applied_before(const Step& step) {
+  if (step.direction != Direction::kUp || !migration::is_later_step(step.id)) return 0;
+  const auto checksum = migration::read_step_checksum(step.content);
+  return checksum ? checksum->number - 1 : 0;
+}
+
+std::string applied_steps_line(const Step& step) {
+  const std::size_t applied = steps_applied_before(step);
+  if (applied == 0) return {};
+  const std::string id = migration::migration_id(step.id).value;
+  return applied == 1 ? fmt::format("\nStep 1 of migration {} stays applied.", id)
+                      : fmt::format("\nSteps 1 to {} of migration {} stay applied.", applied, id);
 }
 
 std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable) {

@@ -28,6 +28,11 @@ bool may_have_prepared_statements(const Config& config, std::span<const migratio
 applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan,
                                         std::span<const migration::Migration> directory, bool has_clients);
 
+// How many steps of its migration precede `step`, and stay applied if it fails. 0 for a revert.
+std::size_t steps_applied_before(const Step& step);
+// A line that names them, beginning with its line break. Empty if there are none.
+std::string applied_steps_line(const Step& step);
+
 std::string unstable_text(const std::string& step, const applier::ConnectionUnstable& unstable);
 std::string partly_applied_text(const std::string& step);
 std::string unsettled_text(const std::string& step, const std::string& why);

@@ -37,6 +37,7 @@ from ..database.dropped.step import CopyAgain
 from ..database.fence import Busy, Changed, Name, Prerequisite, Target, Unfinished, words_of
 from ..database.lock_wait import LockNotGranted, LockWait, StartOver
 from ..database.step_guard import StepGuard
+from ..online.runner import steps_applied_before
 from ..settings import RoundSettings
 from .tenant_failures import TenantsFailed
 
@@ -444,7 +445,7 @@ class Run:
     def why(self, error: BaseException) -> Tuple[str, Message]:
         """For the other parties: what failed and how, as text and as a coded message."""
         if isinstance(error, NotKept):
-            return error.summary, error.coded_message
+            return error.summary, coded_failure(self.at, error)
         if isinstance(error, TenantsFailed):
             return error.summary, coded_failure(self.at, error.first)
         place = place_in_migration(error)
@@ -454,7 +455,12 @@ class Run:
 
 
 def coded_failure(step: str, error: BaseException) -> Message:
-    if isinstance(error, LockNotGranted):
+    cause, applied = _coded_cause(step, error), steps_applied_before(error)
+    return {**cause, "arguments": {**cause["arguments"], "applied_steps": str(applied)}} if applied else cause
+
+
+def _coded_cause(step: str, error: BaseException) -> Message:
+    if isinstance(error, (LockNotGranted, NotKept)):
         return error.coded_message
     cause, state = (words_of(error), state_of(error)) if isinstance(error, DatabaseError) else ("", "")
     return coded(

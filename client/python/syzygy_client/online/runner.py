@@ -10,7 +10,7 @@ import time
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, ContextManager, Iterator, Mapping, Optional
+from typing import Any, Callable, ContextManager, Iterator, List, Mapping, Optional
 
 from django.db import DEFAULT_DB_ALIAS, DatabaseError, InterfaceError, transaction
 
@@ -23,6 +23,7 @@ from ..database.backends import Postgres, lifted, state_of
 from ..database.casts import step_corrector
 from ..database.concurrent_indexes import find_index, guarding_indexes
 from ..database.dropped.forecast import forecast_sql
+from ..database.dropped.problems import NotKept
 from ..database.dropped.step import run_online_step
 from ..database.row_waits import LIMIT_ROW_WAIT, commit_batch
 from ..database.step_guard import limits_lock_waits
@@ -35,6 +36,7 @@ from .unvalidated import unvalidated_hints
 BATCH_SECONDS = 0.05  # that a batch should take, and so the longest that a writer waits for one of its rows
 BATCH_PAGES = (4, 200)
 
+_APPLIED_STEPS = "syzygy_applied_steps"  # an attribute of the exception of a failed step
 _RAISED = "P0001"  # by a precondition in the generated SQL
 _FLAGS_OF_GUARDS = ("--allow-triggers", "--allow-published")  # of split; a precondition can name its answer only in its message
 _UNSUPPORTED = ("0A000", "42809")  # as when a partitioned table gets a constraint USING INDEX or NOT VALID
@@ -55,6 +57,11 @@ def begun_otherwise(migration: Any, connection: Any) -> StepsError:
 
 def cannot_undo(migration: Any) -> StepsError:
     return StepsError(f"the steps of {migration} cannot be undone halfway\nhint: Finish them with migrate, then revert it.")
+
+
+def steps_applied_before(error: BaseException) -> int:
+    """How many steps of its migration had committed when a step raised `error`."""
+    return getattr(error, _APPLIED_STEPS, 0)
 
 
 def _command(migration: Any, connection: Any, flag: str) -> str:
@@ -231,8 +238,18 @@ class Runner:
             yield
         except DatabaseError as error:
             hints = (f"hint: {one}" for one in (*unvalidated_hints(self._connection, error), *self._hints(step, error)))
-            error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *hints]),)
+            error.args = ("\n".join([str(error), f"detail: in {place}: {step.title}", *self._note_applied_steps(error), *hints]),)
             raise
+        except NotKept as error:
+            error.args = ("\n".join([str(error), *self._note_applied_steps(error)]),)
+            raise
+
+    def _note_applied_steps(self, error: Exception) -> List[str]:
+        """Records them for :func:`steps_applied_before`, and returns the line that names them, if there are any."""
+        if not self._done or self._is_in_callers_transaction:
+            return []
+        setattr(error, _APPLIED_STEPS, self._done)
+        return ["detail: step 1 stays applied" if self._done == 1 else f"detail: steps 1 to {self._done} stay applied"]
 
     def _hints(self, step: Step, error: DatabaseError) -> Iterator[str]:
         state = state_of(error)

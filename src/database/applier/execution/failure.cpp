@@ -15,10 +15,17 @@
 namespace syzygy::applier {
 namespace {
 
-std::string next_step_after(Leftover left, const std::string& step, const migration::CommandFlags& flags) {
+// What a rollback of the step's transaction has undone. Earlier steps of its migration have committed.
+std::string transaction_of(const Step& step) {
+  if (step.direction == Direction::kDown) return "The attempt to revert " + step.id.value;
+  return migration::is_later_step(step.id) ? "Only this step" : "The migration";
+}
+
+std::string next_step_after(Leftover left, const Step& failed, const migration::CommandFlags& flags) {
+  const std::string& step = failed.id.value;
   switch (left) {
     case Leftover::kNothing:
-      return "The migration was rolled back. Fix the error and rerun the command.";
+      return transaction_of(failed) + " was rolled back. Fix the error and rerun the command.";
     case Leftover::kSome:
       return "The migration is partly applied, because it did not run in one transaction. Inspect the database, undo "
              "or complete the changes where needed, fix the error, and rerun the command.";
@@ -157,8 +164,8 @@ ApplyResult FailureExplainer::result_of(const Rejection& refused, Leftover left)
     failed.message += "\n" + advice;
     failed.coded.arguments["hint"] = advice;
   }
-  if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step_.step.id.value, {});
-  failed.message += "\n" + next_step_after(left, step_.step.id.value, options_.command_flags);
+  if (failed.unfinished) failed.report = failed.message + "\n" + next_step_after(left, step_.step, {});
+  failed.message += "\n" + next_step_after(left, step_.step, options_.command_flags);
   return failed;
 }
 

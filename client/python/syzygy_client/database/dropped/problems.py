@@ -69,7 +69,7 @@ def undeclared(migration: Any, objects: List[str]) -> NotKept:
     else:  # the attribute that makemigrations wrote takes precedence over the setting
         choice = 'set stage = "post_deploy" in its class, or delete generated_stage there if no release is affected'
     return NotKept(
-        f"{migration} was rolled back: it drops {listed(objects)}, which its operations do not show, and its pre-deploy stage was only inferred",
+        f"a transaction of {migration} was rolled back: it drops {listed(objects)}, which its operations do not show, and its pre-deploy stage was only inferred",
         f"The running release may still use that. To run the migration after the deployment, {choice}.",
         coded("DROP_UNDECLARED", objects=listed(objects)),
     )
