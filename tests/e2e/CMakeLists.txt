@@ -46,7 +46,8 @@ endforeach()
 
 # The suite runs only a sample of these (support/size.py).
 foreach(module check.test_advice_oracle gate.test_repeatables split.test_moves_oracle split.test_oracle split.test_patterns_oracle
-    steps.test_format tenants.test_oracle split.test_keys_oracle split.test_control_oracle split.test_release_pairs split.test_catalog_oracle)
+    steps.test_format tenants.test_oracle split.test_keys_oracle split.test_control_oracle split.test_release_pairs split.test_catalog_oracle
+    split.test_between_oracle)
   string(REPLACE .test_ _ name e2e_${module}_long)
   e2e_python(${name} tests.e2e.${module} SYZYGY_LONG=1)
   syzygy_label(long ${name})
