@@ -11,6 +11,8 @@ from tests.corpus.program import Program
 from tests.corpus.projects import Project, git, read_files
 from tests.e2e.steps.test_golden import COMMAND, GOLDEN, SETTINGS
 
+PINNED_SETTINGS = "steps_format = 2\n" + SETTINGS  # so that a change of the default does not hide those of the steps
+
 
 @dataclass(frozen=True)
 class Subject:
@@ -25,7 +27,7 @@ def golden_subjects(root: Path) -> Iterator[Subject]:
     schema, source = (GOLDEN / "_schema.sql").read_text(), "migrations/0002_change.sql"
     (root / "migrations").mkdir(parents=True)
     (root / "migrations/0001_schema.sql").write_text(schema)
-    (root / "syzygy.toml").write_text(SETTINGS)
+    (root / "syzygy.toml").write_text(PINNED_SETTINGS)
     git(root, "init")
     git(root, "add", "--all")
     git(root, "commit", "--message", "schema")
@@ -38,7 +40,7 @@ def golden_subjects(root: Path) -> Iterator[Subject]:
         flags, change = "", path.read_text()
         if change.startswith(COMMAND):
             flags, change = change.removeprefix(COMMAND).split("\n", 1)
-        inputs = (SETTINGS + schema + flags + change).encode()
+        inputs = (PINNED_SETTINGS + schema + flags + change).encode()
         yield Subject(f"golden/{path.name}", inputs, partial(prepare, change), split_arguments=(source, *shlex.split(flags)))
 
 
