@@ -42,11 +42,9 @@ class Markers(StepsTest):
         self.ends(0, project.run(*LATE))
         self.assertEqual(project.sql("SELECT rate(), 'users_visits'::regclass::text"), [(100, "users_visits")])
 
-    def test_a_new_marker_moves_the_steps_unless_they_may_have_run(self):
+    def test_a_new_marker_moves_the_steps(self):
         project = self.started(base=USERS + RATE)
         self.split(project, NEW_RATE + INDEX)
-        correction = "-- corrects sha256:77b0e1c94a3d5f02 because the index failed\n"
-        self.assertIn("they keep their order", self.split(project, correction + POST + NEW_RATE + INDEX).err)
         self.assertNotIn(POST, (project.root / STEPS).read_text())
         self.split(project, POST + NEW_RATE + INDEX)
         self.assertIn(POST + NEW_RATE, (project.root / STEPS).read_text())

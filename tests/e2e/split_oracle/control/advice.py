@@ -38,7 +38,7 @@ class Author:
     def __init__(self, case: Case, root: Path, trace: Trace) -> None:
         self._case, self._root, self._trace = case, root, trace
         (root / "m").mkdir()
-        (root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\n')
+        (root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\nsteps_format = 1\n')
         (root / "m" / BASE_FILE).write_text(case.base)
         self._run("sh", "-ec", "git init -b main; git add .; git -c user.name=test -c user.email=test@example.com commit -m base")
 

@@ -61,7 +61,7 @@ class _Trial:
     def _prepare(self) -> None:
         self.trace(f"==== base{self.case.base}==== change\n{self.case.change}")
         (self.root / "m").mkdir()
-        (self.root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\n')
+        (self.root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\nsteps_format = 1\n')
         (self.root / "m/0001_base.sql").write_text(self.case.base)
         commit = "git init -b main; git add .; git -c user.name=test -c user.email=test@example.com commit -m base"
         self._run("sh", "-ec", commit).check_returncode()

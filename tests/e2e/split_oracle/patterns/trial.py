@@ -55,7 +55,7 @@ class _Trial:
 
     def _prepare(self) -> None:
         (self.root / "m").mkdir()
-        (self.root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\n')
+        (self.root / "syzygy.toml").write_text('dir = "m"\nsteps_files = true\nsteps_format = 1\n')
         (self.root / "m/0001_base.sql").write_text(self.case.base)
         self._command("sh", "-ec", "git init -b main; git add .; git -c user.name=test -c user.email=test@example.com commit -m base")
         self._migrate()
