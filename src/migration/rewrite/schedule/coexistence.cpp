@@ -15,9 +15,9 @@ bool may_be_primary_key(const Protection& old) {
 }
 
 bool may_use(const Protection& old, const ObjectName& table, const std::string& column) {
+  if (old.family == Family::kUnknown) return true;  // it may be a foreign key to any table
   if (same_object(old.other, table)) return old.referenced.empty() || std::ranges::count(old.referenced, column) > 0;
-  const bool has_columns = old.family != Family::kUnknown && old.family != Family::kTrigger;
-  return same_object(old.table, table) && (!has_columns || old.uses(column));
+  return same_object(old.table, table) && (old.family == Family::kTrigger || old.uses(column));
 }
 
 // A foreign key binds to the oldest key on its columns, which then cannot be dropped.
@@ -68,8 +68,12 @@ bool works_beside(const Piece::Replacement& replacement, const Action& action) {
   if (action.is<op::SetDefault, op::DropDefault>()) return !concerns_old || old.family != Family::kDefault;
   if (action.is<op::SetNotNull>()) return !concerns_old || !old.is_not_null();
   if (action.is<op::DropNotNull>()) return !concerns_old || !may_be_primary_key(old);
-  return action.is<op::CreateIndex, op::CreateTrigger, op::ValidateConstraint, op::DropConstraint>() ||
-         drops(action, ObjectKind::kIndex) || (action.is<op::CreateRoutine>() && !replaces(action));
+  // DROP INDEX IF EXISTS finds nothing only once the key of that name is gone.
+  if (action.is<op::DropConstraint>() || drops(action, ObjectKind::kIndex))
+    return old.family != Family::kUnknown &&
+           (old.name.empty() || (action.part != old.name && action.object.name != old.name));
+  return action.is<op::CreateIndex, op::CreateTrigger, op::ValidateConstraint>() ||
+         (action.is<op::CreateRoutine>() && !replaces(action));
 }
 
 // What needs none of a table's other constraints. A foreign key needs a key, and a write may need anything.

@@ -238,7 +238,8 @@ bool adds_key_after_constraint(const Piece& earlier, const Piece& later) {
     return is_unique && !columns_of(key).empty() &&
            !std::ranges::is_permutation(columns_of(key), columns_of(earlier.subject()));
   };
-  return std::ranges::all_of(earlier.analysis.actions, &Action::is<op::AddConstraint, op::ValidateConstraint>) &&
+  return std::ranges::all_of(earlier.analysis.actions,
+                             &Action::is<op::AddConstraint, op::ValidateConstraint, op::CreateIndex>) &&
          std::ranges::all_of(later.analysis.actions, is_other_key);
 }
 

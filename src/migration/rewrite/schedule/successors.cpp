@@ -65,7 +65,8 @@ class StageAlignment {
 
  private:
   Result<void> align(Piece& removal, Piece& successor, const Piece::Replacement& replacement) {
-    if (is_trigger(replacement)) return align_triggers(removal, successor, replacement);
+    if (is_trigger(replacement))
+      return draft_.migration.up.no_transaction ? Result<void>{} : align_triggers(removal, successor, replacement);
     // The rules on access give policies their stages.
     if (!has_stage(successor) || replacement.old.family == Protection::Family::kPolicy) return {};
     if (successor.stage == Stage::kPostDeploy && !(has_stage(removal) && removal.stage == Stage::kPostDeploy))
@@ -228,8 +229,7 @@ class StageAlignment {
 }  // namespace
 
 void find_successors(SplitDraft& draft) {
-  // A file that runs outside a transaction has its gaps as it is written.
-  if (draft.options.dialect != Dialect::kPostgres || draft.migration.up.no_transaction) return;
+  if (draft.options.dialect != Dialect::kPostgres) return;
   Pieces& pieces = draft.pieces;
   std::vector<PlacedAction> actions;
   for (std::size_t i = 0; i < pieces.size(); ++i) {
@@ -249,7 +249,16 @@ void find_successors(SplitDraft& draft) {
   }
 }
 
-Result<void> align_successors(SplitDraft& draft, bool placed) { return StageAlignment(draft, placed).align(); }
+Result<void> align_successors(SplitDraft& draft, bool placed) {
+  SYZYGY_TRY(StageAlignment(draft, placed).align());
+  if (!placed || !draft.migration.up.no_transaction) return {};
+  // Such a file has a gap as it is written. The stages keep that short, and the order within a stage is the author's.
+  for (Piece& piece : draft.pieces) {
+    if (!piece.replacements.empty() && piece.subject().is<op::DropConstraint>()) piece.timing = Piece::Timing::kDelayed;
+    piece.replacements.clear();
+  }
+  return {};
+}
 
 std::set<std::size_t> lines_to_swap(const SplitDraft& draft) {
   std::set<std::size_t> lines;
