@@ -83,6 +83,7 @@ def checked(fields: str, name: str, test: str) -> str:
 _SHAPES = {
     "stricter": Shape(checked(A, "old", POSITIVE), checked(A, "new", SMALL), "a = -1", of_old="a = 10"),
     "looser": Shape(checked(A, "old", SMALL), checked(A, "new", POSITIVE), "a = -1", of_new="a = 10"),
+    "keyword": Shape(checked(f"{A}; name = TextField(null=True)", "old", SMALL), checked(A, "new", POSITIVE), "a = -1", of_new="a = 10"),
     "equal": Shape(checked(A, "old", POSITIVE), checked(A, "new", POSITIVE), "a = -1"),
     "shifted": Shape(checked(A, "old", SMALL), checked(A, "new", "Q(a__range=(1, 10))"), "a = -1; a = 11", "a = 0", "a = 10"),
     "samename": Shape(checked(A, "one", SMALL), checked(A, "one", "Q(a__range=(1, 10))"), "a = -1; a = 11", "a = 0", "a = 10"),

@@ -80,9 +80,9 @@ while True:
 """
 SCHEMA = """
 SELECT table_name, column_name || ' ' || udt_name || ' ' || is_nullable || ' ' || concat(character_maximum_length, ' ', column_default)
-FROM information_schema.columns WHERE table_name LIKE 'shop%'
+FROM information_schema.columns WHERE table_schema = 'public' AND table_name LIKE 'shop%'
 UNION ALL SELECT conrelid::regclass::text, pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid::regclass::text LIKE 'shop%'
-UNION ALL SELECT tablename, indexdef FROM pg_indexes WHERE tablename LIKE 'shop%' ORDER BY 1, 2
+UNION ALL SELECT tablename, indexdef FROM pg_indexes WHERE schemaname = 'public' AND tablename LIKE 'shop%' ORDER BY 1, 2
 """
 BUILT_IN = SETTINGS + "SYZYGY_STAGES = True\n"
 

@@ -17,10 +17,11 @@ from django.db.migrations.state import ProjectState
 
 from ..analysis.stage.conditions import Condition, accepting_either, conditions, ensure, without
 from ..analysis.stage.config import Key
+from ..analysis.stage.constraints import condition_of, mentioned_names
 from ..analysis.stage.fields import alterations, is_number, is_positive
 from ..analysis.stage.operations import has_table, model_of, replay
 from ..analysis.stage.verdict import EITHER, UNKNOWN_EFFECT, Kind, ambiguous, post, pre
-from ..online.footprints import footprint
+from ..online.footprints import Footprint, footprint
 from .halves import Finish
 from .placement import Step
 
@@ -107,6 +108,8 @@ def keep_conditions(steps: List[Step], state: ProjectState, connection: Any, mus
     replacements = [one for model, found in _changes(steps, state, connection).items() for one in _replacements(model, found)]
     if not replacements:
         return steps
+    for addition in (step for replacement in replacements for step in _constraints(replacement.additions)):
+        addition.footprint = _narrowed(addition.footprint, addition.operation)
     order = _Order(steps, must_precede)
     for replacement in replacements:
         for addition in _constraints(replacement.additions):
@@ -124,6 +127,12 @@ def keep_conditions(steps: List[Step], state: ProjectState, connection: Any, mus
             _loosen(replacement.removals, [add], order)
             _tighten([remove], replacement.additions, order)
     return order.sorted()
+
+
+def _narrowed(touched: Footprint, addition: Any) -> Footprint:
+    """A footprint also takes the constraint's keywords for fields, so the CHECK would wait for the removal of a field called name."""
+    named = mentioned_names(condition_of(addition.constraint))
+    return touched._replace(uses=frozenset(subject for subject in touched.uses if subject[0] != "field" or subject[-1] in named))
 
 
 def _changes(steps: List[Step], state: ProjectState, connection: Any) -> Dict[Key, _ModelChanges]:
@@ -239,7 +248,7 @@ def _temporary_check(replacement: _Replacement, order: _Order, state: ProjectSta
     """Returns the steps that add and remove it."""
     (app, model), name, original = replacement.model, replacement.temporary_name(), replacement.removals[0].original
     addition = migrations.AddConstraint(model, accepting_either(replacement.old, replacement.new, name))
-    touched = footprint(app, addition, state)
+    touched = _narrowed(footprint(app, addition, state), addition)
     follows = list(dict.fromkeys(key for step in (*replacement.removals, *replacement.additions) for key in step.follows))
     add, remove = (Step(original, one, one, EITHER, touched, follows) for one in (addition, migrations.RemoveConstraint(model, name)))
     conflicting = [step for step in order.needs if step.footprint.conflicts(touched)]
