@@ -109,6 +109,8 @@ void TargetSlot::compare(const round::Record& loaded) {
   const bool another = loaded.epoch != known.epoch &&
                        (loaded.resync || std::ranges::find(loaded.former, known.epoch) == loaded.former.end());
   if (!older && !another) return;
+  // A reminder would bring a retired target back, with an alert. Its database still has the fence.
+  if (known.archived && round::holder(known) == nullptr && loaded.revision == Revision{}) return;
   remind(round::Remind{round::memory_of(known)});
   gap_due_ = told_any_;
 }

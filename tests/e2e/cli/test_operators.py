@@ -61,9 +61,9 @@ class Operators(CliTest):
         self.done(site, "target", "set", site.target, "--expect", ",".join(PARTIES), "--reason", "roster")
         runs = [site.start(*site.migrate(party, quorum=None), name=party) for party in PARTIES[:2]]
         site.until("missing ap-south")
-        self.assertIn(
-            "excused: ap-south", self.done(site, "target", "excuse", site.target, "ap-south", "--for", "2h", "--reason", "region down")
-        )
+        reply = self.done(site, "target", "excuse", site.target, "ap-south", "--for", "2h", "--reason", "region down")
+        for text in (reply, site.status()):
+            self.assertRegex(text, "excused: ap-south .*this also covers later drops")
         self.assertEqual([run.wait() for run in runs], [0, 0], site.said())
 
     def test_an_excuse_is_ended(self) -> None:

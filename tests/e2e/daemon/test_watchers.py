@@ -9,7 +9,7 @@ import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from ..dashboard.api import Api
+from ..dashboard.api import Api, new_request
 from ..support.daemon import Daemon, get_json
 from ..support.processes import BOUND, Process, ScratchDirectory, wait_until
 from ..support.redis import Redis
@@ -68,6 +68,13 @@ class Store(WatcherTest):
             if target.get("storeLost"):
                 self.assertNotIn("paused", target)
                 names.discard(target["name"])
+
+    def test_an_archived_target_does_not_return_after_a_loss(self):
+        self.api.post("/v1/targets/orders/set", {"request": new_request(), "actor": "Ada", "reason": "retired", "archive": True})
+        stream = events(self.open("/v1/watch"))
+        self.redis.ask("FLUSHALL")
+        self.assertEqual(next(event["target"]["name"] for event in stream if "gone" in event["target"]), "orders")
+        self.assertNotIn("targets", get_json(f"{self.daemon.url}/v1/targets"))
 
     def test_heartbeats_come_only_on_request_and_say_when_to_reload(self):
         for path in ("/v1/watch", "/v1/targets/orders/watch"):
@@ -131,7 +138,7 @@ class Store(WatcherTest):
         self.prints(one, "orders: Gone")
         self.api.run_alone("orders", "0002", "syntax error")
         for watch in (everything, one):
-            self.prints(watch, "store was emptied or replaced", "at step 0002")
+            self.prints(watch, "store was emptied or replaced", "FAILED")
 
     def test_status_reports_a_backfill_that_fails(self):
         watches = self.both_watches()

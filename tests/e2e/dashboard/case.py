@@ -45,8 +45,9 @@ class DashboardCase(unittest.TestCase):
         if page in self._pages:
             return
         self._pages.add(page)
-        size = self.browser.run("return [innerWidth, innerHeight];")
+        size = self.browser.run("window.focused = document.activeElement; return [innerWidth, innerHeight];")
         for device, (width, height) in SCREENS.items():
             self.browser.screen(width, height)
             self.browser.screenshot(os.path.join(folder, f"{self._testMethodName}.{len(self._pages)}.{device}.png"))
         self.browser.screen(*size)
+        self.browser.run("focused.focus({preventScroll: true});")  # a phone hides half of the page

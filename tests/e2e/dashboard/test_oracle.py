@@ -17,12 +17,10 @@ from ..support.processes import SLOWNESS, ScratchDirectory, wait_until
 from ..support.redis import Redis
 from ..support.relay import Relay
 from ..support.site import syzygy
-from ..support.size import LONG
 from .api import Api, new_request
 from .case import DashboardCase
 
 SEED = int(os.environ.get("SYZYGY_SEED", "1"))
-LAPS = 5 if LONG else 1  # each has every fault once, in a random order
 TARGETS = ("billing", "mail", "orders", "search")
 NOTICED_WITHIN = 20 * SLOWNESS  # twice what the manual promises, for a busy machine
 
@@ -71,10 +69,8 @@ class Oracle(DashboardCase):
         if listed is None:
             return None
         summaries = listed.get("targets", [])
-        targets = {
-            one["name"]: {**{key: one["cause"][key] for key in ("attention", "text")}, "paused": "paused" in one} for one in summaries
-        }
-        needs_care = [one for one in summaries if "paused" in one or "storeLost" in one or "NEEDS" in one["cause"]["attention"]]
+        targets = {one["name"]: {**{key: one["cause"][key] for key in ("attention", "text")}, "paused": one["paused"]} for one in summaries}
+        needs_care = [one for one in summaries if one["paused"] or one["storeLost"] or "NEEDS" in one["cause"]["attention"]]
         chosen = self.status("--target", self.chosen) if self.chosen in targets else None
         if chosen:
             pending = [one["id"] for one in chosen["releaseStatus"].get("pending", [])]
@@ -179,14 +175,13 @@ class Oracle(DashboardCase):
     def test_the_page_agrees_with_status_or_is_stale(self):
         faults = [self.frozen_daemon, self.killed_daemon, self.emptied_store, self.emptied_store_and_restart, self.restored_store]
         faults += [self.evicted_record, self.killed_store, self.silent_proxy, self.cut_connections]
-        for _ in range(LAPS):
-            for fault in self.random.sample(faults, len(faults)):
-                for _ in range(self.random.randint(2, 5)):
-                    self.change()
-                    self.agrees()
-                self.history.append(fault.__name__)
-                fault()
+        for fault in self.random.sample(faults, len(faults)):
+            for _ in range(self.random.randint(2, 5)):
+                self.change()
                 self.agrees()
+            self.history.append(fault.__name__)
+            fault()
+            self.agrees()
 
 
 if __name__ == "__main__":

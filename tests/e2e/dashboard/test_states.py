@@ -4,7 +4,7 @@ import contextlib
 import unittest
 import urllib.error
 
-from ..support.daemon import Daemon
+from ..support.daemon import Daemon, get_json
 from ..support.processes import SLOWNESS
 from ..support.redis import Redis
 from ..support.site import Site
@@ -71,6 +71,23 @@ class RareStates(DashboardCase):
     def test_a_lost_applier(self) -> None:
         self.api.apply("lost", self.api.join("lost", "eu-west", ["0001"], {"parties": 1}, lease=f"{3 * SLOWNESS}s")).confirm()
         self.show("lost", "The applier eu-west was lost")
+
+    def test_a_takeover_that_only_finds_the_outcome(self) -> None:
+        daemon = self.enterContext(contextlib.closing(Daemon("--lock-delay", "1s", "--kill-after", "500ms")))
+        api = Api(daemon.url)
+        api.join("found", "eu", ["0001"], {"parties": 2})
+        joined = api.join("found", "us", ["0001"], {"parties": 2}, lease=f"{3 * SLOWNESS}s")
+        api.apply("found", joined).confirm()
+        self.show("found", "eu was elected", daemon)
+        outcome = {"roundId": joined["roundId"], "token": joined["target"]["token"], "state": "ROUND_STATE_SUCCEEDED"}
+        claim = {"request": {"incarnation": "i-eu", "sequence": "2"}, "roundId": joined["roundId"], "claim": "CLAIM_COMPLETE"}
+        token = get_json(f"{daemon.url}/v1/targets/found")["target"]["token"]
+        api.post(
+            "/v1/targets/found/confirm", {**claim, "token": token, "fenced": True, "finding": {"kind": "KIND_OUTCOME", "outcome": outcome}}
+        )
+        self.browser.wait_text(".cause", "Applied by us")
+        self.browser.wait_text(".rounds", "Succeeded")
+        self.assertIn("run by us", self.browser.text(".rounds"))
 
     def test_a_long_lock_wait(self) -> None:
         run = self.api.apply("locked", self.api.join("locked", "eu-west", ["0001"], {"parties": 1}))
