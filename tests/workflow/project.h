@@ -29,6 +29,7 @@ struct RecordingReporter final : Reporter {
 class WithoutDaemon : public testing::Test {
  protected:
   WithoutDaemon() {
+    config.keep_dropped = Duration{0};  // as the command line has it for SQLite
     config.dir = folder / "migrations";
     config.database = "sqlite:" + (folder / "app.db").string();
     config.local = true;

@@ -289,6 +289,9 @@ Result<migration::MigrationPlan> Migrations::plan(const history::Snapshot& snaps
   }
   seen_.incomplete |= !backfills.empty() || seen_.queued.has_value();
   seen_.waiting |= plan && !plan->waiting.empty();
+  has_deferred_ |= seen_.incomplete || seen_.waiting || (plan && !plan->held_back.empty());
+  may_keep_table_ |= std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept) ||
+                     (snapshot.applied.empty() && options_.new_table.has_value());
   if (!plan) plan.error().message = in_tool_syntax(plan.error().message);
   return plan;
 }
@@ -419,11 +422,6 @@ Result<void> Migrations::accept_history(const history::Snapshot& snapshot) {
 Result<CurrentPlan> Migrations::plan_for(history::Snapshot snapshot) {
   SYZYGY_TRY(accept_history(snapshot));
   auto made = SYZYGY_TRY(plan(snapshot, options_.command_flags));
-  const auto is_queued = [](const migration::PlannedStep& step) { return step.backfill && step.backfill->background; };
-  has_deferred_ = has_deferred_ || !made.held_back.empty() || !made.waiting.empty() || !snapshot.backfills.empty() ||
-                  std::ranges::any_of(made.steps, is_queued);
-  may_keep_table_ = std::ranges::any_of(snapshot.foreign, &history::ForeignHistory::kept) || may_keep_table_ ||
-                    (snapshot.applied.empty() && options_.new_table);
   return CurrentPlan{std::move(snapshot), std::move(made)};
 }
 

@@ -1,6 +1,7 @@
 #include "workflow/run/dropped_data.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -10,12 +11,17 @@
 #include "base/name.h"
 #include "dropped/copies.h"
 #include "dropped/lookup.h"
+#include "migration/rules/linter/steps_lint.h"
+#include "migration/rules/rules.h"
 #include "migration/source/markers.h"
 #include "migration/source/order.h"
 #include "migration/source/step_identity.h"
+#include "migration/source/steps.h"
 #include "migration/sql/generated/validation.h"
+#include "migration/sql/uses/row_writes.h"
 #include "workflow/daemon/calls.h"
 #include "workflow/keep_changed.h"
+#include "workflow/pending/steps_checks.h"
 #include "workflow/run/rollback_advice.h"
 #include "workflow/text/progress.h"
 #include "workflow/text/suggested_command.h"
@@ -38,6 +44,61 @@ void remove_expired(const Context& context, dropped::CopySession& session, Clien
   if (removed->empty()) return;
   context.reporter.info("removed the expired " + std::string(removed->size() == 1 ? "copy " : "copies ") +
                         escape_controls(join_text(*removed, ", ")));
+}
+
+bool is_copy_of_migration(const dropped::Copy& copy, const StepId& step) {
+  return !copy.by_revert && same_id(StepId{dropped::migration_of(copy)}, migration::migration_id(step));
+}
+
+bool has_secret_of(const dropped::Copy& copy, const migration::Finding& finding) {
+  if (!is_copy_of_migration(copy, finding.id) || copy.state == dropped::Copy::State::kUnused) return false;
+  if (copy.is_change_log()) return finding.rule == &migration::kOverwrittenSecret && copy.rows > 0;
+  return finding.rule == &migration::kDroppedSecret && copy.table == finding.about.name;
+}
+
+migration::LintReport lint_secrets(const Config& config, const std::vector<migration::Migration>& directory,
+                                   const std::vector<dropped::Copy>& copies) {
+  migration::LintOptions options;
+  options.stages = config.stages;
+  options.fingerprints = false;
+  options.severities = verdict_options(config).severities;
+  for (const migration::Rule* rule : migration::all_rules()) {
+    if (rule != &migration::kDroppedSecret && rule != &migration::kOverwrittenSecret)
+      options.severities[std::string(rule->id)] = migration::Severity::kOff;
+  }
+  std::vector<bool> selected;
+  selected.reserve(directory.size());
+  for (const migration::Migration& file : directory) {
+    selected.push_back(
+        std::ranges::any_of(copies, [&](const dropped::Copy& copy) { return is_copy_of_migration(copy, file.id); }));
+  }
+  return migration::lint_with_steps(directory, selected, options);
+}
+
+// It removes nothing, because the rules can only guess.
+void warn_of_kept_secrets(const Context& context, const std::vector<migration::Migration>& directory,
+                          dropped::CopySession& session) {
+  const auto may_digest = [](const migration::Migration& file) {
+    return file.step <= 1 && migration::may_digest(migration::original_of(file).up.text);
+  };
+  if (std::ranges::none_of(directory, may_digest)) return;
+  const Config& config = context.config;
+  const auto copies = dropped::list_copies(session, config.application);
+  if (!copies || copies->empty()) return;
+  std::set<std::string> named;
+  for (const migration::Finding& finding : lint_secrets(config, directory, *copies).findings) {
+    for (const dropped::Copy& copy : *copies) {
+      if (finding.ignored_because || !has_secret_of(copy, finding)) continue;
+      // Each tenant's copy has a name of its own, but the same table and column.
+      const bool is_of_each_tenant = !config.tenants.empty() && copy.only_column() != nullptr;
+      const std::string name = escape_controls(is_of_each_tenant ? copy.table + "." + copy.only_column()->name
+                                                                 : dropped::shortest_name(*copies, copy));
+      if (!named.insert(name).second) continue;
+      context.reporter.warn("migration " + escape_controls(dropped::migration_of(copy)) + " " + finding.message +
+                            ". Every dump has them until the copy expires. To erase them now, run: " +
+                            migration::suggest(migration::suggested::kDroppedPurge, command_flags(config), {name}));
+    }
+  }
 }
 
 bool drops_column(const migration::PlannedStep& step) {
@@ -223,7 +284,7 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   if (!session) return;
   if (config.revert_to.empty()) {
     remove_expired(context, *session, client);
-    return;
+    return warn_of_kept_secrets(context, migrations.directory(), *session);
   }
   if (ended.exit_code != kExitOk || migrations.fleet() != nullptr) return;  // see tenants/tenant_copies.h
   const auto snapshot = migrations.target().snapshot();

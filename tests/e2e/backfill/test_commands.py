@@ -310,7 +310,7 @@ class OnPostgres(BackfillTest):
         self.expect(80, self.backfill("run", "--batch-rows", "10"), "the next run resumes it")
         status = self.status()
         self.assertEqual((status["state"], status["done"], status["percent"]), ("failed", 50, 50))
-        self.assertIn("null", status["error"].lower())
+        self.assertRegex(status["error"], "NOT NULL|SQLSTATE 23502, table orders, column n")
         self.sql("UPDATE orders SET price = 1 WHERE id = 55")
         self.expect(0, self.backfill("run"))
         self.assertEqual(self.counts(), [1])
@@ -339,11 +339,11 @@ class OnPostgres(BackfillTest):
         self.assertEqual(frozen.wait(), 0, frozen.output())
         self.assertEqual((self.counts(), self.applied()), ([1], ["0001", "0002"]))
 
-    def test_another_tools_table_gets_its_row_at_completion(self) -> None:
+    def test_another_tools_table_lists_it_once_while_it_is_queued_and_afterwards(self) -> None:
         self.prepare("-- migrate:up\n" + orders(50) + "\n-- migrate:down\n", m0002_fill=f"-- migrate:up\n{BACKGROUND}-- migrate:down\n")
         self.expect(0, self.local(), "queued")
         self.expect(0, self.local(), "nothing to do")
-        self.assertEqual(self.sql("SELECT version FROM schema_migrations ORDER BY 1"), ["0001"])
+        self.assertEqual(self.sql("SELECT version FROM schema_migrations ORDER BY 1"), ["0001", "0002"])
         self.expect(65, self.backfill("run"), "Pass --dir")
         self.expect(0, self.backfill("run", "--dir", self.at.dir))
         self.assertEqual(self.sql("SELECT version FROM schema_migrations ORDER BY 1"), ["0001", "0002"])
@@ -449,7 +449,8 @@ class OnlyOnPostgres(BackfillTest):
         self.prepare(orders(100), m0002_fill=INLINE)
         with self.postgres.connect(self.at.database.rsplit("/", 1)[1]) as application, application.transaction():
             application.execute("UPDATE orders SET n = n + 10 WHERE id = 60")
-            run = self.at.start(*self.local_command(), name="round")
+            # The keeping trigger would wait for this writer before the first batch.
+            run = self.at.start(*self.local_command(), "--keep-changed", "off", name="round")
             self.until(done=59)
             self.assertEqual(self.sql("SELECT count(*) FROM (SELECT FROM orders WHERE id <> 60 FOR UPDATE NOWAIT) free"), [99])
         self.assertEqual(run.wait(), 0, run.output())

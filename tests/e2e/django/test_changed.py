@@ -203,8 +203,7 @@ class ChangedTest(ObservedTest):
         self.change(hashing)
         self.assertRegex(self.manage("syzygylint", code=1), r"overwritten-secret(?s:.*)no_copy\s+=\s+True")
         self.assertNotIn("overwritten-secret", self.manage("syzygylint", **OFF))
-        path = self.directory / "0002_change.py"
-        path.write_text("# syzygy:ignore-file overwritten-secret because we may roll back\n" + path.read_text())
+        self.change(hashing, code="# syzygy:ignore-file overwritten-secret because we may roll back")
         self.manage("syzygylint")
         self.change(hashing, no_copy=True)
         self.assertNotIn("overwritten-secret", self.manage("syzygylint"))

@@ -31,7 +31,7 @@ class CountsTest(ObservedTest):
             "CREATE CONSTRAINT TRIGGER tag AFTER UPDATE ON shop_order INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION tag()"
         )
         self.change(code=f"{DELETE}; orders.create(); orders.filter(id__in=[11, 12]).update(note='')")
-        said = self.manage("migrate", "--vote")
+        said = self.manage("migrate", "--vote", SYZYGY_KEEP_CHANGED="off")
         self.assertEqual(
             [line.partition("0002_change: ")[2] for line in said.splitlines() if "0002_change: " in line],
             [

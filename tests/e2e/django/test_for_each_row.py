@@ -114,7 +114,7 @@ class WritersTest(LoopCase):
             "UPDATE shop_order SET note = 'new' WHERE id = 70; UPDATE shop_order SET note = 'keep' WHERE id = 71; "
             "DELETE FROM shop_order WHERE id = 72"
         )
-        process = self.start_and_block()
+        process = self.start_and_block(SYZYGY_KEEP_CHANGED="off")  # the keeping trigger would wait for this writer first
         self.assertIn("shop.0005_loop: 69 rows of shop_order done (about ", process.output())
         writer.execute("SELECT FROM shop_order FOR UPDATE NOWAIT; INSERT INTO shop_order (note) VALUES ('later')")
         writer.commit()

@@ -145,7 +145,7 @@ class OracleTest(unittest.TestCase):
 
     def result(self, shop: Shop, code: int) -> Result:
         url = f"postgresql://postgres@127.0.0.1:{self.postgres.port}/{shop.database}"
-        command = [os.path.join(_binaries(), "pg_dump"), "--exclude-schema=syzygy", "--exclude-table-data=*.django_migrations*", url]
+        command = [os.path.join(_binaries(), "pg_dump"), "--exclude-schema=syzygy*", "--exclude-table-data=*.django_migrations*", url]
         dump = subprocess.run(command, check=True, capture_output=True, text=True, timeout=120).stdout
         with open(os.path.join(shop.scratch.path, "calls")) as file:
             calls = file.read().splitlines()
@@ -202,7 +202,8 @@ class OracleTest(unittest.TestCase):
             self.assertEqual(self.migrate(shop, "shop", "0001").wait(), 0, shop.said())
             with self.postgres.connect(shop.database) as writer:
                 writer.execute("BEGIN; INSERT INTO shop_order (weight) VALUES (7)")
-                process = self.migrate(shop)
+                # The keeping trigger would wait for this writer first.
+                process = shop.migrate(PARTIES[0], quorum=0, SYZYGY_LOCK_TIMEOUT="50ms", SYZYGY_KEEP_CHANGED="off")
                 wait_until("it waits", lambda: shop.query("SELECT FROM pg_locks WHERE NOT granted") or not process.running())
                 writer.execute("COMMIT")
             return process.wait()

@@ -103,7 +103,7 @@ class Drills(Drill):
         before = self.sql(rows)
         self.migrate(POST + "TRUNCATE teams CASCADE;")
         self.restore("people", "--into-existing", said=["restored with them, because they refer to it: teams"])
-        self.restore("teams", "--into-existing", said=["0 rows will be restored"])
+        self.restore("teams", "--into-existing", said=["has been restored already"])
         self.assert_schema_is_back()
         self.sql("BEGIN; INSERT INTO teams (name) VALUES ('e'); ROLLBACK")
         self.assertEqual((self.sql(rows), self.states()), (before, ["restored"] * 2))

@@ -141,7 +141,7 @@ class WhatTheServerFinds(DroppedTest):
             POST + "ALTER TABLE users ALTER id TYPE bigint;" + HIDDEN("ALTER TABLE users", "ALTER name TYPE text USING NULL IS NULL")
         )
         self.migrate(POST + HIDDEN("UPDATE other", "SET id = -id") + "ALTER TABLE other DROP a;")
-        self.assertEqual(self.kept(), [("other.a", 1), ("users", 3)])
+        self.assertEqual(self.kept(), [("other", 1), ("other.a", 1), ("users", 3)])
         self.restore("other.a", code=65, said=["cannot be filled by key"])
 
     def test_a_visible_rewrite_needs_no_copy_and_runs_once(self):
@@ -241,7 +241,7 @@ class WhoMayRead(DroppedTest):
         )
         self.admin(f"GRANT pg_read_all_data TO {everything}")
         self.migrate(DROP_FAX)
-        self.assertEqual(self.readers(roles), [whole, columns, everything])
+        self.assertEqual(self.readers(roles), [whole, everything])  # a grant on the column has gone with it
         self.assertNotIn("pg_dump", self.ends(0, self.run_cli("doctor", "--local"), "copies are kept").out)
 
         self.migrate(POST + "ALTER TABLE users ENABLE ROW LEVEL SECURITY; CREATE TABLE other (id int);")

@@ -218,16 +218,16 @@ class Stops(ChangesTest):
         self.migrate("-- syzygy:backfill\nUPDATE orders SET cents = CASE id % 20 WHEN 0 THEN 0 ELSE cents END;", *limit, said=["kept 250"])
 
     def test_a_backfill_resumes_after_the_limit_and_all_of_it_returns(self):
-        self.migrate(ORDERS)
-        # The sample cannot tell, because the copy exceeds this limit only slightly.
+        # So few rows get no sample.
         self.migrate(
-            "-- syzygy:backfill\n" + NEGATE, *BATCHES, "--keep-dropped-limit", "20kB", code=FAILED, said=["reached its size limit"]
+            "CREATE TABLE pages (id int PRIMARY KEY, body text); INSERT INTO pages SELECT i, repeat('x', 9000) FROM generate_series(1, 100) i;"
         )
-        ((changed,),) = self.sql("SELECT count(*) FROM orders WHERE cents < 0")
-        self.assertEqual((0 < changed < 600, self.cells(2)), (True, CENTS[:changed]))
-        self.migrate("-- syzygy:backfill\n" + NEGATE, *BATCHES, said=["kept 600 changed rows"])
+        text, blank = "-- syzygy:backfill\nUPDATE pages SET body = '' WHERE body <> '';", "SELECT count(*) FROM pages WHERE body = ''"
+        self.migrate(text, "--batch-rows", "10", "--keep-dropped-limit", "500kB", code=FAILED, said=["reached its size limit"])
+        self.assertEqual((self.sql(blank), self.kept()), ([(50,)], [("pages", 50)]))
+        self.migrate(text, said=["resuming at row 50", "kept 100 changed rows"])
         self.restore("0002")
-        self.assertEqual(self.sql("SELECT count(*) FROM orders WHERE cents = id"), [(600,)])
+        self.assertEqual(self.sql("SELECT count(*) FROM pages WHERE length(body) = 9000"), [(100,)])
 
 
 class Backfills(ChangesTest):

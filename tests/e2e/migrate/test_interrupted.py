@@ -160,7 +160,7 @@ class LockWaits(ParcelsTest):
         site = self.parcels()
         site.write(m0002_fee=PRE_DEPLOY + "UPDATE parcels SET fee = 6;")
         with self.connect(site) as writer, writer.transaction():
-            writer.execute("UPDATE parcels SET fee = 7")  # a row lock, which cannot be seen before asking for it
+            writer.execute("SELECT FROM parcels FOR UPDATE")  # a row lock, which cannot be seen before asking for it
             run = site.start(*site.migrate("eu-west", quorum=1), name="eu-west")
             wait_until("the next attempt is shown", lambda: "nextAttemptAt" in self.state(site)["cause"])
         self.assertEqual(run.wait(), 0, run.output())

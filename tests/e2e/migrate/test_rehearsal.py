@@ -159,7 +159,7 @@ class Rehearsal(ProjectTest):
         docker = f'docker() {{ until [ "$1" = syzygy ]; do shift; done; shift; "{os.environ["SYZYGY"]}" "$@"; }}\n'
         self.app.env.update(GITHUB_STEP_SUMMARY="summary.md", SYZYGY_DATABASE=self.url)
         self.ends(80, self.app.run_program("bash", "-ec", docker + script))
-        self.assertRegex((self.app.root / "summary.md").read_text(), r"(?s)rehearsal failed.*22P02.*`orders` \|  \| 30 deleted.*failed")
+        self.assertRegex((self.app.root / "summary.md").read_text(), r"(?s)rehearsal failed.*22P02.*`orders` \|[^|]*\| 30 deleted.*failed")
 
 
 class ToolSteps(BranchTest):

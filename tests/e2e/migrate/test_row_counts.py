@@ -162,6 +162,7 @@ class ExactCounts(CountTest):
         relay = Relay(self.postgres.port, observer=lambda chunk: chunk.is_request and requests.append(chunk.data))
         self.addCleanup(relay.close)
         self.app.env["DATABASE_URL"] = self.url.replace(str(self.postgres.port), str(relay.port))
+        self.app.env["SYZYGY_KEEP_DROPPED"] = "0"  # keeping reads the counters too
         self.write("DELETE FROM users WHERE id = 1;")
         self.assert_exact()
         (request,) = [data for data in requests if b"xact_tuples" in data]

@@ -174,7 +174,8 @@ class BothStages(DataChangeTest):
 
     def test_a_recount_keeps_a_concurrent_increment(self):
         with ThreadPoolExecutor() as pool, self.before_the_second_run(RECOUNT) as writer:
-            recount = pool.submit(self.shop.run, *POST_DEPLOY)
+            # The keeping trigger would wait for this writer before the first batch.
+            recount = pool.submit(self.shop.run, *POST_DEPLOY, "--keep-changed", "off")
             wait_until_blocked_by(writer)
         self.ends(0, recount.result())
         self.assertEqual(self.shop.sql("SELECT id, total FROM users WHERE total <> 1"), [(200, 3)])

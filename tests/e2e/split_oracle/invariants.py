@@ -6,7 +6,7 @@ from .servers import Database
 from .snapshot import FIRST_USER_OID, query
 from .tables import OVERVIEW
 
-_SEQUENCES = "SELECT sequencename AS name, last_value FROM pg_sequences WHERE schemaname <> 'syzygy'"
+_SEQUENCES = "SELECT sequencename AS name, last_value FROM pg_sequences WHERE schemaname NOT IN ('syzygy', 'syzygy_dropped')"
 _ENFORCED = f"""
 SELECT 'constraint ' || conname AS name FROM pg_constraint WHERE conrelid >= {FIRST_USER_OID} AND contype <> 'n'
 UNION SELECT 'index ' || relname FROM pg_index JOIN pg_class ON oid = indexrelid WHERE indisvalid AND indrelid >= {FIRST_USER_OID}

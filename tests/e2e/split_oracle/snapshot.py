@@ -6,7 +6,7 @@ Row = dict[str, str | None]
 Rows = dict[str, list[Row]]  # by unqualified table name; a parent does not include its children's rows
 Catalog = dict[tuple[str, str], str]  # (aspect, object) -> definition
 
-_SCHEMAS = "(SELECT oid FROM pg_namespace WHERE nspname <> 'syzygy' AND NOT starts_with(nspname, 'pg_'))"
+_SCHEMAS = "(SELECT oid FROM pg_namespace WHERE nspname NOT IN ('syzygy', 'syzygy_dropped') AND NOT starts_with(nspname, 'pg_'))"
 FIRST_USER_OID = 16384  # lets the queries skip the system's objects by index
 
 
@@ -68,6 +68,7 @@ SELECT 'type', oid::regtype::text, concat(typtype, ARRAY(SELECT enumlabel FROM p
   FROM pg_type WHERE oid >= {FIRST_USER_OID} AND typnamespace IN {_SCHEMAS} AND typtype IN ('d', 'e')
 UNION ALL
 SELECT 'comment', pg_describe_object(classoid, objoid, objsubid), description FROM pg_description WHERE objoid >= {FIRST_USER_OID}
+  AND (pg_identify_object(classoid, objoid, objsubid)).schema IS DISTINCT FROM 'syzygy_dropped'
 """
 _TABLES = f"""
 SELECT relname AS name, oid::regclass::text AS sql FROM pg_class WHERE oid >= {FIRST_USER_OID} AND relnamespace IN {_SCHEMAS} AND relkind = 'r'

@@ -136,7 +136,7 @@ class CommandsTest(FleetTest):
         fleet.sql("acme", "UPDATE users SET fax = NULL")
         fleet.sql("birch", "ALTER TABLE users ADD fax text")
         self.assertEqual(faxes_after(), [None, "birch", "far"])
-        self.assertEqual(faxes_after("--tenant", "acme"), TENANTS)
+        self.assertEqual(faxes_after("--tenant", "acme", said="restored already"), [None, "birch", "far"])
         fleet.sql("far", "UPDATE users SET fax = 'later'")
         self.assertEqual(faxes_after("--overwrite"), TENANTS)
         fleet.sql("far", "UPDATE users SET fax = 'later'")

@@ -94,8 +94,13 @@ declare
   {requested log}
   state jsonb := nullif(current_setting('syzygy.watched', true), '');  -- RESET ALL removes it
   is_brief boolean := request @> '{"is_batch": true, "may_rerun": true}';
+  -- Without the counters, every table that the step has locked for writing counts as changed.
+  is_counted boolean := current_setting('track_counts') = 'on'
+    and (has_function_privilege(to_regprocedure('pg_stat_get_xact_tuples_updated(oid)'), 'execute')
+      and has_function_privilege(to_regprocedure('pg_stat_get_xact_tuples_deleted(oid)'), 'execute')) is true;
   triggers jsonb;
   counters jsonb;
+  counter bigint := 0;
   changed jsonb;  -- for each table, by the OID of its root: whether the trigger has seen every change
   touched record;
   unarmed jsonb := '[]';
@@ -129,7 +134,9 @@ end
    where log_table is not null group by tgrelid) armed (tgrelid, versions))
 
 --- read first counters
-if is_brief then
+if not is_counted then
+  select jsonb_object_agg(oid, 0) into counters from pg_class where oid >= 16384 and relkind = 'r' and not is_brief;
+elsif is_brief then
   select jsonb_object_agg(c.oid, {change counter}) into counters
   from (select jsonb_object_keys(coalesce(request -> 'excused', '{}'))::oid) c (oid);
 else
@@ -143,14 +150,15 @@ perform set_config('syzygy.entries', '', true), set_config('syzygy.log_is_full',
 counters := coalesce(state -> 'counters', '{}');
 changed := coalesce(state -> 'changed', '{}');
 for touched in
-  select c.oid::text as id, coalesce(pg_partition_root(c.oid)::oid, c.oid)::text as root, {change counter} as counter
+  select c.oid::text as id, coalesce(pg_partition_root(c.oid)::oid, c.oid)::text as root
   from pg_class c join pg_namespace n on n.oid = c.relnamespace
   where c.oid = any (array(select relation from pg_lock_status() where pid = pg_backend_pid() and mode = 'RowExclusiveLock'))
     and c.relkind = 'r' and {is application table}
 loop
   continue when state -> 'has_all_tables' = 'true' and not counters ? touched.id;
-  continue when touched.counter = coalesce((counters -> touched.id)::bigint, 0) and current_setting('track_counts') = 'on';
-  if request ->> 'phase' <> 'end' then counters := counters || jsonb_build_object(touched.id, touched.counter); end if;
+  if is_counted then select {change counter} into counter from (select touched.id::oid) c (oid); end if;
+  continue when is_counted and counter = coalesce((counters -> touched.id)::bigint, 0);
+  if request ->> 'phase' <> 'end' then counters := counters || jsonb_build_object(touched.id, counter); end if;
   continue when request ->> 'phase' = 'resume';
   answer := current_setting('syzygy.keep', true) = log and triggers ->> touched.id = state -> 'triggers' ->> touched.id;
   changed := changed || jsonb_build_object(touched.root, answer is true and changed -> touched.root is distinct from 'false');
@@ -229,11 +237,13 @@ loop
   gaps := gaps || jsonb_path_query_array(
     jsonb_strip_nulls(jsonb_build_object('table', touched.name, 'reason', {gap reason}, 'cause', {gap cause})), '$ ? (exists (@.reason))');
   sources := sources || jsonb_build_object(touched.id, touched.reference -> 'schema');
-  if gaps -> -1 ->> 'table' = touched.name and exists (
-    select from unnest(touched.id::oid || array(select relid::oid from pg_partition_tree(touched.id::oid))) part
-    where pg_stat_get_xact_tuples_deleted(part) > 0 or current_setting('track_counts') = 'off')
-  then
-    unkept_deletes := unkept_deletes || jsonb_build_object(touched.id, true);
+  if gaps -> -1 ->> 'table' = touched.name then
+    answer := true;
+    if is_counted then
+      answer := exists (select from unnest(touched.id::oid || array(select relid::oid from pg_partition_tree(touched.id::oid))) part
+        where pg_stat_get_xact_tuples_deleted(part) > 0);
+    end if;
+    if answer then unkept_deletes := unkept_deletes || jsonb_build_object(touched.id, true); end if;
   end if;
   continue when log_table is null or about -> 'tables' ? touched.name;
   execute format('select exists (select from %1$s where entries ~ $1 and n between (select coalesce(max(n), 0) from %1$s '

@@ -125,7 +125,7 @@ class KeyCursor final : public BackfillCursor {
     const double of_rows = std::min(1.0, kRowsChanged / (total * of_pages));
     const std::string rows = fmt::format(
         "({}) IN (WITH syzygy_sample AS MATERIALIZED (SELECT {} FROM {} t TABLESAMPLE SYSTEM ({}) "
-        "WHERE pg_catalog.random() < {}) SELECT * FROM syzygy_sample)",
+        "WHERE random() < {}) SELECT * FROM syzygy_sample)",
         migration::join_key(key_columns(record_.key, statement_.qualifier)),
         migration::join_key(key_columns(record_.key, "t")), from_clause(statement_), 100 * of_pages, of_rows);
     SampleBatch sample;

@@ -13,10 +13,12 @@ namespace syzygy::migration {
 inline constexpr Ruling kSecretRuling{
     .question =
         "Should the unprotected values of {object} stay in a copy for a rollback, although every dump then has them?",
-    .instead = "add the line -- syzygy:no-copy to the migration; nothing that it destroys can then be restored",
+    .instead =
+        "add the line -- syzygy:no-copy to the migration; no dropped or changed data of that migration can then be "
+        "restored",
     .only_check_stops = true,
     .if_no = "to erase the values",
-    .if_yes = "to keep the values for a rollback, leave them in the copy until it expires or is purged"};
+    .if_yes = "to keep the values for a rollback, leave the values in the copy until its expiry"};
 
 // Whether the write replaces a column's values by their own digest.
 inline bool digests_own_column(const RowWrite& write) { return write.value.digested.contains(write.column); }

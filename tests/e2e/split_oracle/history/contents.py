@@ -22,7 +22,7 @@ SELECT nspname, relname, t.oid::regclass::text AS sql,
     UNION SELECT typname FROM pg_attribute JOIN pg_type ON oid = atttypid WHERE attrelid = t.oid AND atttypid >= {FIRST_USER_OID})) AS names
 FROM pg_class AS t JOIN pg_namespace ON pg_namespace.oid = relnamespace
 WHERE t.oid >= {FIRST_USER_OID} AND relkind IN ('r', 'p') AND NOT relispartition AND relpersistence <> 't'
-  AND nspname <> 'syzygy' AND relname NOT IN ('_prisma_migrations', '__drizzle_migrations')  -- the histories that `migrate` keeps
+  AND nspname NOT IN ('syzygy', 'syzygy_dropped') AND relname NOT IN ('_prisma_migrations', '__drizzle_migrations')  -- the histories that `migrate` keeps
 ORDER BY t.oid
 """
 _CONSTRAINTS = """
