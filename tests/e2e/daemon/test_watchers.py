@@ -131,6 +131,9 @@ class Store(WatcherTest):
 
     def test_status_reports_a_lost_target_and_its_new_revisions(self):
         everything, one = self.both_watches()
+        self.api.run_alone("orders", "0002")
+        self.prints(everything, "up to 0002")  # so each has read its first heartbeat, and knows the store's epoch
+        self.prints(one, "-> SUCCEEDED")
         self.daemon.kill()
         self.redis.ask("FLUSHALL")
         self.daemon.start()
@@ -138,7 +141,8 @@ class Store(WatcherTest):
         self.prints(one, "orders: Gone")
         self.api.run_alone("orders", "0002", "syntax error")
         for watch in (everything, one):
-            self.prints(watch, "store was emptied or replaced", "FAILED")
+            self.prints(watch, "store was emptied or replaced")
+            self.prints(watch, "FAILED")
 
     def test_status_reports_a_backfill_that_fails(self):
         watches = self.both_watches()
