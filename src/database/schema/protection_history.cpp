@@ -9,7 +9,7 @@ namespace {
 
 using migration::Protection;
 
-enum Field : std::uint8_t { kId, kType, kName, kEvents, kTableOid, kSchema, kTable, kColumnNumber, kColumn };
+enum Field : std::uint8_t { kId, kType, kName, kFlags, kTableOid, kSchema, kTable, kColumnNumber, kColumn };
 
 // `type` is as in pg_constraint.contype, or one of the query's own letters.
 Protection::Family family_of(char type) {
@@ -32,23 +32,26 @@ Protection::Family family_of(char type) {
 Protection protection_in(const std::vector<std::string>& row) {
   const char type = row[kType].front();
   const bool is_constraint = type == 'u' || type == 'f' || type == 'c';
-  const std::string& events = row[kEvents];
+  const std::string& flags = row[kFlags];
   return {.family = family_of(type),
           .name = row[kName],
           .kind = is_constraint ? migration::constraint_kind_of(type) : migration::ConstraintKind::kNone,
-          .events = {events.contains('i'), events.contains('u'), events.contains('d')}};
+          .events = {flags.contains('i'), flags.contains('u'), flags.contains('d')},
+          .accepts_null = flags.contains('n')};
 }
 
 }  // namespace
 
 // A key is identified by its index, which a constraint may take over. pg_depend has the columns of its expressions.
 const char* const kProtectionsQuery = R"(
-with found (id, type, name, events, relation, numbers) as (
+with found (id, type, name, flags, relation, numbers) as (
   select 'k' || indexrelid, 'u', relname::text, '', indrelid,
       (indkey::int2[])[0:indnkeyatts - 1] || array(select refobjsubid::int2 from pg_catalog.pg_depend
         where indexprs is not null and classid = 'pg_catalog.pg_class'::regclass and objid = indexrelid and refobjid = indrelid)
     from pg_catalog.pg_index join pg_catalog.pg_class on oid = indexrelid where (indisunique or indisexclusion) and indisready
-  union all select 'c' || oid, contype::text, conname, '', conrelid, conkey from pg_catalog.pg_constraint where contype in ('c', 'f')
+  union all select 'c' || oid, contype::text, conname,
+      case when cardinality(conkey) = 1 and pg_get_constraintdef(oid) !~ 'IS NOT NULL' then 'n' else '' end, conrelid, conkey
+    from pg_catalog.pg_constraint where contype in ('c', 'f')
   union all select 'n' || attrelid || '.' || attnum, 'N', '', '', attrelid, array[attnum]
     from pg_catalog.pg_attribute where attnotnull and attnum > 0 and not attisdropped
   union all select 'd' || attrelid || '.' || attnum, 'D', '', '', attrelid, array[attnum]
@@ -57,7 +60,7 @@ with found (id, type, name, events, relation, numbers) as (
       concat(case when tgtype & 4 > 0 then 'i' end, case when tgtype & 8 > 0 then 'd' end, case when tgtype & 16 > 0 then 'u' end), tgrelid, null
     from pg_catalog.pg_trigger where not tgisinternal and tgenabled in ('O', 'A')
   union all select 'p' || oid, 'P', polname, '', polrelid, null from pg_catalog.pg_policy)
-select id, type, name, events, relation::text, nspname, relname, coalesce(attnum::text, ''), coalesce(attname, '')
+select id, type, name, flags, relation::text, nspname, relname, coalesce(attnum::text, ''), coalesce(attname, '')
   from found join pg_catalog.pg_class on pg_class.oid = relation join pg_catalog.pg_namespace on pg_namespace.oid = relnamespace
     left join pg_catalog.pg_attribute on attrelid = relation and attnum = any(numbers)
   where relkind in ('r', 'p') and relpersistence <> 't' and nspname not in ('pg_catalog', 'information_schema'))";

@@ -68,18 +68,29 @@ bool has_key_on_added_column(std::span<const Action> actions) {
   });
 }
 
+// Each UPDATE computes a column from others, and no new column has a default.
+bool is_basic_fill(std::span<const Action> actions) {
+  return std::ranges::all_of(actions, [](const Action& action) {
+    if (const auto* const column = action.as<op::AddColumn>()) return !column->fills_itself;
+    const auto* const update = action.as<op::Update>();
+    const auto is_source = [&](const std::string& input) {
+      return std::ranges::count(update->assigned, input) + std::ranges::count(update->filtered_by, input) == 0;
+    };
+    return update == nullptr || std::ranges::any_of(update->inputs, is_source);
+  });
+}
+
 bool certainly_needs_steps(const Migration& migration, std::string_view rule) {
   std::vector<Action> actions;
+  bool has_single_actions = true;
   for (const Statement& statement :
        statements_of(Dialect::kPostgres, migration.up).value_or(std::vector<Statement>{})) {
     const Analysis analysis = analyze_statement(Dialect::kPostgres, statement.text);
+    has_single_actions = has_single_actions && analysis.actions.size() == 1;
     if (!analysis.plain_wrapper) actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
   }
-  // An UPDATE has a basic recipe only if it computes a column from others.
-  const auto writes_constants = [](const Action& action) {
-    return action.is<op::Update>() && action.get<op::Update>().inputs.empty();
-  };
-  if (!has_basic_recipe(rule) || std::ranges::any_of(actions, writes_constants)) return false;
+  const bool has_fill = std::ranges::any_of(actions, &Action::is<op::Update>);
+  if (!has_basic_recipe(rule) || (has_fill && !(has_single_actions && is_basic_fill(actions)))) return false;
   if (actions.size() == 1) return !actions.front().is<op::ChangeRows>();
   const auto rest = std::ranges::find_if_not(actions, is_basic_change);
   return !migration.up.stage && std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions);

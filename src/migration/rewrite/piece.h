@@ -91,7 +91,8 @@ struct Piece {
   struct Replacement {
     Protection old;
     Protection successor;
-    std::size_t command = 0;  // that adds the successor
+    std::size_t command = 0;        // that adds the successor
+    bool validates_writes = false;  // the successor is validated, and at most one statement writes rows before that
   };
 
   StepKind kind = StepKind::kTransaction;  // any other kind gets a file of its own

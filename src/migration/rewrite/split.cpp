@@ -301,8 +301,10 @@ class Splitter {
     for (std::size_t i = draft_.up.first; i < draft_.up.last; ++i) {
       if (!is_setting(draft_.options.dialect, draft_.up.statements[i].text, draft_.up.analyses[i]))
         work.push_back(&draft_.up.analyses[i].actions.front());
-      if (draft_.classified[i].whole.verdict == Verdict::kNeutral) continue;
-      for (const Action& action : draft_.effects[i].actions) part.purposes.push_back(purpose_of(action));
+      const bool is_neutral = draft_.classified[i].whole.verdict == Verdict::kNeutral;
+      for (const Action& action : draft_.effects[i].actions) {
+        if (!is_neutral || may_remove_protection(action)) part.purposes.push_back(purpose_of(action));
+      }
     }
     if (part.no_transaction && work.size() == 1) part.kind = kind_outside_transaction(*work.front());
     return SplitResult{{std::move(part)}, {}, std::move(notes_)};

@@ -171,6 +171,8 @@ class ProtectionTracker {
                           .kind = constraint.kind,
                           .other = action.other,
                           .condition = constraint.kind == ConstraintKind::kCheck ? constraint.check : ""};
+    protection.accepts_null =
+        constraint.kind == ConstraintKind::kCheck && constraint.null_passes && protection.columns.size() == 1;
     if (action.if_exists && find(table, protection.name) != nullptr) return;
     if (const auto* const added = action.as<op::AddConstraint>()) {
       protection.referenced = added->referenced;

@@ -23,6 +23,7 @@ bool succeeds(const Protection& added, const Protection& old) {
   if (old.family == Family::kUnknown) return is_constraint_or_key(added);
   if (old.family == Family::kTrigger)
     return added.family == Family::kTrigger && (share_event(added.events, old.events) || added.name == old.name);
+  if (old.is_not_null() && added.accepts_null) return false;
   if (old.family == Family::kPolicy) return added.family == Family::kPolicy;
   // What takes the old name replaces the old constraint, even if the two have nothing else in common.
   if (is_constraint_or_key(added) && !old.name.empty() && added.name == old.name) return true;

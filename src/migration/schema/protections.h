@@ -43,6 +43,7 @@ struct Protection {
   ObjectName other = {};                     // the table that a foreign key refers to, or a trigger's function
   std::vector<std::string> referenced = {};  // by a foreign key; empty: the primary key
   std::string condition = {};                // of a CHECK that every row satisfies, as implies() reads it
+  bool accepts_null = false;  // a CHECK of one column that passes for NULL, and so does no work of a NOT NULL
 
   [[nodiscard]] bool uses(const std::string& column) const;
   [[nodiscard]] bool is_not_null() const { return family == Family::kCondition && kind == ConstraintKind::kNone; }

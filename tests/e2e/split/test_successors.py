@@ -132,6 +132,30 @@ class Successors(StepsTest):
                 for key in ("its_shop", "one_sku", "shops_pkey"):
                     self.assertRegex("\n".join(titles), f"(?m)^{stage} .*drop constraint {key} ")
 
+    def ends_as_written(self, statements, query, *answers):
+        """The steps leave the rows that the plain file does."""
+        project = self.started(base=BASE)
+        expected = self.observe(project, "; ".join([*statements, query]))
+        self.assertNotEqual(expected, "rejected")
+        self.split(project, script(statements), *answers)
+        self.ends(0, project.run("migrate", "--local"))
+        self.assertEqual(project.sql(query), expected)
+
+    def test_a_drop_stays_in_front_of_the_writes_that_need_it(self):
+        writes = ["UPDATE items SET qty = qty - 1 WHERE id = 1", "UPDATE items SET qty = 2 WHERE id = 1"]
+        change = [ITEMS + "DROP CONSTRAINT positive", *writes, ITEMS + "ADD CONSTRAINT big CHECK (qty > 1)"]
+        self.ends_as_written(change, "SELECT qty FROM items", "--stage", "post_deploy")
+
+    def test_a_delete_does_not_cascade_through_a_key_that_is_dropped_above_it(self):
+        drop, delete = ITEMS + "DROP CONSTRAINT its_shop", [ITEMS + "DROP CONSTRAINT its_code", "DELETE FROM shops WHERE id = 1"]
+        again = ITEMS + "ADD CONSTRAINT its_shop FOREIGN KEY (shop) REFERENCES shops ON DELETE CASCADE NOT VALID"
+        change = ["-- syzygy:stage post_deploy\n" + drop, *delete, again, "CREATE INDEX by_note ON items (note)"]
+        self.ends_as_written(change, "SELECT count(*) FROM items")
+
+    def test_a_check_that_accepts_null_does_not_hold_not_null_back(self):
+        change = [ITEMS + "ALTER sku DROP NOT NULL", ITEMS + "ADD CONSTRAINT short CHECK (length(sku) < 50)"]
+        self.assertRegex(self.holds(change, [])[0], "pre-deploy drop NOT NULL")
+
     def test_what_cannot_be_placed_is_refused(self):
         change = ["-- syzygy:stage post_deploy\n" + ITEMS + "DROP CONSTRAINT one_sku", "UPDATE items SET sku = note WHERE id = 1"]
         _, [refusal] = self.questions([*change, "CREATE UNIQUE INDEX folded ON items (lower(sku))"])

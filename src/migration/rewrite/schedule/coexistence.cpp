@@ -36,17 +36,19 @@ bool can_add_beside(const Protection& old, const ObjectName& table, const Action
   return !may_want_name && !(constraint_kind(added) == ConstraintKind::kPrimaryKey && may_be_primary_key(old));
 }
 
-// The rows that a statement leaves must satisfy the successor, and so an old constraint that is no stricter.
+// The rows that the only write leaves must satisfy the successor, and so an old constraint that is no stricter.
 bool can_write_beside(const Piece::Replacement& replacement, const Action& write) {
   const Protection& old = replacement.old;
   if (old.family == Family::kTrigger || old.family == Family::kUnknown) return false;
   const Protection& successor = replacement.successor;
   const bool restates_reference =
       old.family == Family::kReference && successor.columns == old.columns && same_object(successor.other, old.other);
-  if (implies(successor, old) ||
-      (restates_reference && !write.is<op::Delete>() && !same_object(write.object, old.other)))
-    return true;
-  if (write.is<op::Delete>()) return old.family != Family::kReference;
+  const bool is_no_stricter = implies(successor, old) ||
+                              (restates_reference && !write.is<op::Delete>() && !same_object(write.object, old.other));
+  if (replacement.validates_writes && is_no_stricter) return true;
+  if (write.is<op::Delete>())
+    return old.family != Family::kReference ||
+           (same_object(write.object, old.table) && !same_object(old.other, old.table));
   if (!write.is<op::Update>()) return !same_object(write.object, old.table);
   return old.family == Family::kDefault ||
          (!columns_of(write).empty() && std::ranges::none_of(columns_of(write), [&](const std::string& column) {
@@ -96,10 +98,16 @@ bool only_removes_protections(const Piece& piece) {
   });
 }
 
-bool may_bind_to_replaced_key(const Piece& removal, const Piece& later) {
+bool needs_removal(const Piece& removal, const Piece& later) {
+  // CASCADE also drops the foreign keys of tables that the migration does not name.
+  const bool cascades = std::ranges::any_of(removal.analysis.actions, &Action::cascade);
   return std::ranges::any_of(removal.replacements, [&](const Piece::Replacement& replacement) {
-    return std::ranges::any_of(later.analysis.actions,
-                               [&](const Action& action) { return may_bind_to(replacement.old, action); });
+    const Family family = replacement.old.family;
+    return std::ranges::any_of(later.analysis.actions, [&](const Action& action) {
+      if (!action.is<op::Write>()) return may_bind_to(replacement.old, action);
+      return (family == Family::kKey && cascades) ||
+             (family == Family::kReference && !can_write_beside(replacement, action));
+    });
   });
 }
 

@@ -11,8 +11,9 @@ namespace syzygy::migration {
 // Unlike DROP COLUMN, or a block.
 bool only_removes_protections(const Piece& piece);
 
-// Whether `later` adds a foreign key that would bind to a key which `removal` replaces, and so prevent its drop.
-bool may_bind_to_replaced_key(const Piece& removal, const Piece& later);
+// What footprints do not show: `later` adds a foreign key that would bind to the replaced key, or makes a write that a
+// replaced foreign key would reject or pass on.
+bool needs_removal(const Piece& removal, const Piece& later);
 
 // Whether `removal` only removes protections that have successors, and `later` works while those still exist.
 bool can_outlast(const Piece& removal, const Piece& later);

@@ -61,7 +61,7 @@ bool may_need_removal(const Piece& earlier, const Piece& later) {
 
 // Within a stage.
 bool stays_before(const Piece& earlier, const Piece& later) {
-  if (tie_between(earlier, later) || may_bind_to_replaced_key(earlier, later)) return true;
+  if (tie_between(earlier, later) || needs_removal(earlier, later)) return true;
   if (can_outlast(earlier, later) || can_pass_swap(earlier, later)) return false;
   return may_need_removal(earlier, later) || must_precede(earlier, later);
 }
@@ -160,15 +160,26 @@ void mark_used_enum_values(std::vector<Piece>& pieces) {
   }
 }
 
+// A DELETE of parents must not reach their children through a foreign key that the migration has dropped by then.
+bool ends_referential_action(const Piece& piece, const Schema& before) {
+  return std::ranges::any_of(piece.analysis.actions, [&](const Action& drop) {
+    const KnownConstraint* known = drop.is<op::DropConstraint>() ? before.constraint(drop.object, drop.part) : nullptr;
+    return (known != nullptr && known->cascade) ||
+           (drop.cascade && (drop.is<op::DropConstraint>() || drops(drop, ObjectKind::kIndex)));
+  });
+}
+
 // Whether `piece` cannot run before the earlier one.
 bool depends_on(const Piece& piece, const Piece& earlier, const Schema& before) {
   // A validation, a unique index or a successor must see the rows as the migration has left them so far.
   const bool reads_its_rows = (piece.scans() || piece.outside() || piece.adds_successor) && changes_rows(earlier);
   const bool picks_index =
       (earlier.outside() && adopts_indexes(piece, before)) || may_bind_to_dropped_index(earlier, piece);
-  return earlier.command == piece.command || earlier.succeeds(piece) || piece.timing == Piece::Timing::kAfterAll ||
-         reads_its_rows || picks_index || stays_before(earlier, piece) || annotates(piece, earlier) ||
-         may_be_freed_by(piece, earlier);
+  const bool could_cascade =
+      piece.subject().is<op::ChangeRows>() && ends_referential_action(earlier, before) && !can_outlast(earlier, piece);
+  return earlier.command == piece.command || could_cascade || earlier.succeeds(piece) ||
+         piece.timing == Piece::Timing::kAfterAll || reads_its_rows || picks_index || stays_before(earlier, piece) ||
+         annotates(piece, earlier) || may_be_freed_by(piece, earlier);
 }
 
 // ---- 2. Exceptions
@@ -620,6 +631,8 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
+  if (later.subject().is<op::Write>() && needs_removal(earlier, later))
+    return "the old foreign key could reject that write, or pass it on";
   if (can_outlast(earlier, later)) return {};
   const Action& second = later.analysis.actions.front();
   if (drops(first, ObjectKind::kTrigger) && defines_routine(second) &&

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/questions/widened_keys.h"
 #include "migration/rewrite/schedule/marked_stage.h"
 #include "migration/rewrite/schedule/removals.h"
@@ -35,6 +36,20 @@ void tie_if_exclusive(const Protection& old, const Protection& successor, Piece&
   const ObjectName shown{ObjectKind::kNone, "", old.description()};
   removal.touched[shown.name] = {.object = shown, .frees_name = true};
   addition.touched[shown.name] = {.object = shown, .takes_name = true};
+}
+
+// A second write could repair what the first one leaves, and NOT VALID accepts any row.
+bool validates_writes(const SplitDraft& draft, const Piece& removal, const Piece& addition) {
+  const auto is_not_valid = [](const Action& action) {
+    return action.is<op::AddConstraint>() && action.get<op::AddConstraint>().not_valid;
+  };
+  std::ptrdiff_t writes = 0;
+  for (std::size_t i = removal.statement; i < addition.statement; ++i) {
+    writes += std::ranges::count_if(draft.effects[i].actions, [](const Action& action) {
+      return may_change_rows(action) || has_unknown_effects(action);
+    });
+  }
+  return writes <= 1 && std::ranges::none_of(draft.effects[addition.statement].actions, is_not_valid);
 }
 
 bool is_trigger(const Piece::Replacement& replacement) {
@@ -120,9 +135,10 @@ class StageAlignment {
   // Old code needs a key until the deployment, unless the author has answered the question about all of them.
   void advance_widened_keys() {
     const std::set<std::size_t> widened = statements_of_widened_keys(draft_);
-    for (Piece& removal : draft_.pieces) {
-      if (!removal.replacements.empty() && widened.contains(removal.statement) && is_wanted_early(removal))
-        move(removal, Stage::kPreDeploy);
+    for (Piece& piece : draft_.pieces) {
+      if (!widened.contains(piece.statement) || !is_wanted_early(piece)) continue;
+      if (!piece.replacements.empty()) move(piece, Stage::kPreDeploy);
+      if (piece.adds_successor && can_advance(piece)) advance(piece);
     }
   }
 
@@ -244,7 +260,8 @@ void find_successors(SplitDraft& draft) {
       if (addition.command == removal.command) continue;
       addition.adds_successor = true;
       tie_if_exclusive(succession.old.protection, successor.protection, removal, addition);
-      removal.replacements.push_back({succession.old.protection, successor.protection, addition.command});
+      removal.replacements.push_back({succession.old.protection, successor.protection, addition.command,
+                                      validates_writes(draft, removal, addition)});
     }
   }
 }

@@ -32,6 +32,19 @@ bool adds_movable_key(const SplitDraft& draft, std::size_t statement) {
          std::ranges::none_of(draft.classified[statement].actions, &ClassifiedAction::prepared);
 }
 
+// Empty if one of them must wait for old code to stop, whatever the author answers.
+std::set<std::size_t> late_successor_lines(const SplitDraft& draft, const Piece& removal) {
+  std::set<std::size_t> lines;
+  for (const Piece& piece : draft.pieces) {
+    if (!piece.succeeds(removal) || piece.stage != Stage::kPostDeploy) continue;
+    const bool follows_cleanup =
+        std::ranges::any_of(draft.classified[piece.statement].actions, &ClassifiedAction::prepared);
+    if (follows_cleanup || piece.subject().is<op::SetNotNull>()) return {};
+    lines.insert(draft.up.statements[piece.statement].place.line);
+  }
+  return lines;
+}
+
 // Whether the application can tell when the piece runs. Bridges, swaps and cleanups have notes of their own.
 bool takes_effect(const Piece& piece) {
   if (piece.neutral() || piece.is(Piece::Role::kRepeats) || piece.ends_bridge() || piece.is(Piece::Role::kCleansEarly))
@@ -56,10 +69,7 @@ std::vector<SplitSource> sources_of(const SplitDraft& draft) {
     SplitSource& source =
         sources.emplace_back(SplitSource{sql, draft.up.statements[piece.statement].place, is_movable});
     source.widens_key = widened.contains(piece.statement);
-    for (const Piece& other : draft.pieces) {
-      if (other.succeeds(piece) && other.stage == Stage::kPostDeploy)
-        source.successor_lines.insert(draft.up.statements[other.statement].place.line);
-    }
+    source.successor_lines = late_successor_lines(draft, piece);
     for (const Action& action : piece.analysis.actions) {
       if (const auto key = key_dropped_by(action, draft.schema)) source.drops_key_of = key_of(key->table);
       if (const auto key = key_added_by(action)) source.adds_key_to = key_of(key->table);
