@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "db/quote.h"
@@ -76,17 +77,62 @@ void add_validated_table(const migration::Action& action, db::RowAccess& access)
     access.validated.emplace(db::quoted_name(action.object), action.part);
 }
 
+// Follows a transaction, to find the foreign keys on columns that it has added and left NULL. Those have no orphan.
+class UnusedKeys {
+ public:
+  void read(const migration::Action& action, bool is_certain) {
+    if (may_fill_or_rename(action)) *this = {};
+    if (!is_certain) return;
+    const auto* const column = action.as<op::AddColumn>();
+    if (column != nullptr && !column->fills_itself && !action.if_exists) columns_.emplace(action.object, action.part);
+    const auto* const key = action.as<op::AddConstraint>();
+    if (key != nullptr && key->not_valid && is_on_null_columns(action)) keys_.emplace(action.object, action.part);
+  }
+
+  [[nodiscard]] bool has(const migration::Action& action) const {
+    return action.is<op::ValidateConstraint>() ? keys_.contains({action.object, action.part})
+                                               : is_on_null_columns(action);
+  }
+
+ private:
+  static bool may_fill_or_rename(const migration::Action& action) {
+    return may_read_rows(action) || runs_unknown_code(action) || migration::sets(action, "search_path") ||
+           action.is<op::Write, op::Call, op::AlterColumnType, op::RenameColumn, op::RenameObject, op::SetSchema,
+                     op::Attach>();
+  }
+
+  [[nodiscard]] bool is_on_null_columns(const migration::Action& action) const {
+    const auto* const key = action.as<op::AddConstraint>();
+    const auto is_null = [&](const std::string& column) { return columns_.contains({action.object, column}); };
+    return key != nullptr && !key->columns.empty() && std::ranges::all_of(key->columns, is_null);
+  }
+
+  std::set<std::pair<migration::ObjectName, std::string>> columns_;
+  std::set<std::pair<migration::ObjectName, std::string>> keys_;  // that are NOT VALID
+};
+
+// Those of that statement, without the keys that cannot have an orphan.
+db::RowAccess validations_in_transaction(const migration::PlannedStep& step, std::size_t index) {
+  db::RowAccess access;
+  UnusedKeys unused;
+  for (std::size_t i = step.step.atomic ? 0 : index; i <= index; ++i) {
+    for (const migration::Action& action : step.analyses[i].actions) {
+      if (i == index && !unused.has(action)) add_validated_table(action, access);
+      unused.read(action, !step.analyses[i].is_block);
+    }
+  }
+  return access;
+}
+
 bool catches_refusals(const std::string& body) {
   return std::ranges::any_of(migration::names_in(migration::Dialect::kPostgres, body), [](const std::string& word) {
     return word == "others" || word == "insufficient_privilege";
   });
 }
 
-}  // namespace
-
-std::optional<db::RowAccess> row_access(std::string_view statement, const migration::Analysis& analysis) {
-  db::RowAccess access;
-  for (const migration::Action& action : analysis.actions) add_validated_table(action, access);
+// `access` has only the statement's validations so far.
+std::optional<db::RowAccess> with_queries(db::RowAccess access, std::string_view statement,
+                                          const migration::Analysis& analysis) {
   if (migration::is_split_block(statement) && !has_action<op::Write>(analysis))
     return access.validated.empty() ? std::nullopt : std::optional(std::move(access));
   // Unlike runs_unknown_code(), this omits a call, whose routine the catalog shows, and an extension's scripts, which
@@ -118,9 +164,20 @@ std::optional<db::RowAccess> row_access(std::string_view statement, const migrat
   return may_skip ? std::optional(std::move(access)) : std::nullopt;
 }
 
+}  // namespace
+
+std::optional<db::RowAccess> row_access(std::string_view statement, const migration::Analysis& analysis) {
+  db::RowAccess access;
+  for (const migration::Action& action : analysis.actions) add_validated_table(action, access);
+  return with_queries(std::move(access), statement, analysis);
+}
+
 std::optional<db::RowAccess> row_access(const migration::PlannedStep& step, std::size_t index) {
   if (index >= step.analyses.size()) return std::nullopt;
-  return row_access(step.statements[index].text, step.analyses[index]);
+  const std::string& text = step.statements[index].text;
+  auto access = row_access(text, step.analyses[index]);
+  if (!access || access->validated.empty()) return access;
+  return with_queries(validations_in_transaction(step, index), text, step.analyses[index]);
 }
 
 }  // namespace syzygy::applier

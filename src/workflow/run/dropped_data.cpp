@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "dropped/copies.h"
 #include "dropped/lookup.h"
+#include "migration/rules/common/secrets.h"
 #include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
 #include "migration/source/markers.h"
@@ -53,7 +54,11 @@ bool is_copy_of_migration(const dropped::Copy& copy, const StepId& step) {
 bool has_secret_of(const dropped::Copy& copy, const migration::Finding& finding) {
   if (!is_copy_of_migration(copy, finding.id) || copy.state == dropped::Copy::State::kUnused) return false;
   if (copy.is_change_log()) return finding.rule == &migration::kOverwrittenSecret && copy.rows > 0;
-  return finding.rule == &migration::kDroppedSecret && copy.table == finding.about.name;
+  const auto is_about = [&](const std::string& column) {
+    return finding.about == migration::secret_column(copy.table, column);
+  };
+  return finding.rule == &migration::kDroppedSecret &&
+         (is_about("") || std::ranges::any_of(copy.columns, is_about, &dropped::KeptColumn::name));
 }
 
 migration::LintReport lint_secrets(const Config& config, const std::vector<migration::Migration>& directory,

@@ -14,6 +14,12 @@ TRY, REQUIRE = {"SYZYGY_KEEP_CHANGED": "try"}, {"SYZYGY_KEEP_CHANGED": "require"
 UNFORESEEN = 'print("called"); orders = apps.get_model("shop", "redrO"[::-1]).objects\n'
 DYNAMIC = "\"DO $$ BEGIN EXECUTE 'DELETE FROM ' || 'tags WHERE id < 5'; END $$\""
 SERIALIZABLE = 'DATABASES["default"]["OPTIONS"] = {"options": "-c default_transaction_isolation=serializable"}\n'
+DROP_ROLE = """from django.db import migrations
+
+class Migration(migrations.Migration):
+    stage, dependencies = "post_deploy", [("shop", "0002_change")]
+    operations = [migrations.RunSQL("REVOKE ALL ON tags FROM leaving; DROP ROLE leaving")]
+"""
 
 
 class ChangedTest(ObservedTest):
@@ -65,6 +71,26 @@ class ChangedTest(ObservedTest):
         """
         self.change(f'migrations.AddField("Order", "size", models.IntegerField(null=True)), {PYTHON}', code, start=UNFORESEEN)
         self.assertIn("kept 3 changed rows of shop_order", self.assert_undone(**UNFENCED))
+
+    def test_a_grant_on_the_copy_does_not_stop_drop_role(self):
+        ((owner,),) = self.shop.query("SELECT current_user::text")
+        self.postgres.administer(f"ALTER ROLE {owner} CREATEROLE", self.shop.database)
+        self.addCleanup(self.postgres.administer, f"ALTER ROLE {owner} NOCREATEROLE", self.shop.database)
+        self.execute("CREATE ROLE leaving; GRANT SELECT ON tags TO leaving")
+        self.change('RunSQL("DELETE FROM tags WHERE id = 1")')
+        self.manage("migrate")
+        self.assertEqual(len(self.shop.query("SELECT FROM information_schema.table_privileges WHERE grantee = 'leaving'")), 2)
+        self.shop.write("shop/migrations/0003_role.py", DROP_ROLE)
+        self.manage("migrate")
+        self.assertEqual(self.shop.query("SELECT to_regrole('leaving')"), [(None,)])
+
+    def test_the_default_settings_can_restore_a_removed_field_and_a_deleted_row(self):
+        before = self.rows()
+        self.change('RunSQL("DELETE FROM tags WHERE id = 1"), migrations.RemoveField("Order", "total")')
+        self.manage("migrate")
+        self.dropped("restore", "shop.0002_change")
+        self.dropped("restore", "shop_order.total")
+        self.assertEqual(self.rows(), before)
 
     def test_a_revert_is_undone_by_the_printed_command(self):
         self.change('RunSQL("UPDATE shop_order SET total = 0", "DELETE FROM tags")')

@@ -78,6 +78,18 @@ done
         )
         self.assertEqual(self.columns(), ["id", "phone"])
 
+    def test_a_dropped_column_and_a_deleted_row_can_be_restored(self):
+        rows = """\
+psql "$DATABASE_URL" -qc "ALTER TABLE users ADD PRIMARY KEY (id); INSERT INTO users VALUES (1, 'a@example.com'), (2, 'b@example.com')"
+printf -- '-- syzygy:stage post_deploy\\nDELETE FROM users WHERE id = 2;\\n' > migrations/0004_leaver.sql
+"""
+        deployed = sh(rows, started_in("eu us ap", self.post_deploy), "finish\n")
+        restores = "syzygy dropped restore 0004\nsyzygy dropped restore users.email\n"
+        self.follow_with(self.url, *self.before_deployment, deployed, sh(restores))
+        with self.postgres.connect(self.database) as connection:
+            restored = connection.execute("SELECT id, email FROM users ORDER BY id").fetchall()
+        self.assertEqual(restored, [(1, "a@example.com"), (2, "b@example.com")])
+
     def test_nothing_is_applied_without_agreement(self):
         redis = Redis()
         self.addCleanup(redis.close)

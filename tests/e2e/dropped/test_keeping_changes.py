@@ -159,6 +159,14 @@ class Gaps(ChangesTest):
         self.migrate(POST + OUTSIDE + "ALTER TABLE users RENAME TO people; DELETE FROM people;", said=["cannot keep the rows"])
         self.assertEqual(self.gaps(), [(None, "the step runs outside a transaction")])
 
+    def test_the_warning_about_the_schema_has_a_remedy_that_works(self):
+        self.migrate(USERS)
+        self.admin(f"ALTER DATABASE {self.database} OWNER TO {SUPERUSER}")
+        ended = self.migrate(POST + "DELETE FROM users WHERE id = 1;", said=["have an administrator run: CREATE SCHEMA"])
+        self.admin(ended.err.partition("have an administrator run: ")[2].splitlines()[0])
+        self.migrate(POST + "DELETE FROM users WHERE id = 2;")
+        self.assertEqual(self.kept(), [("users", 1)])
+
     def test_try_names_each_gap_and_require_rolls_back(self):
         self.migrate(USERS)
         self.admin(f"ALTER DATABASE {self.database} OWNER TO {SUPERUSER}")

@@ -5,7 +5,7 @@ import subprocess
 import psycopg
 
 from ..support.processes import BOUND
-from .case import DROP_FAX, FAILED, POST, USERS, DroppedTest
+from .case import DROP_FAX, FAILED, OUTSIDE, POST, USERS, DroppedTest
 
 WIPE = "UPDATE users SET fax = NULL WHERE id > 0;\n"
 ORDERS = "CREATE TABLE orders (id int PRIMARY KEY, user_id int REFERENCES users ON DELETE CASCADE); INSERT INTO orders VALUES (1, 1);\n"
@@ -102,6 +102,55 @@ class Copies(ReadersTest):
         self.migrate("DROP TABLE orders;")
         self.assert_dumps(backup)
         self.assertEqual(self.readable(sales), [])
+
+    def backup_role(self):
+        backup = self.role("backup")
+        self.migrate(USERS + ORDERS)
+        for schema in "public", "syzygy":
+            self.grant_schema(schema, backup)
+        return backup
+
+    def test_a_newer_table_that_awaits_its_grants_does_not_cost_the_backup_a_copy(self):
+        backup = self.backup_role()
+        for text in POST + "DELETE FROM orders; INSERT INTO orders VALUES (2, 1);", "DROP TABLE orders;", "CREATE TABLE notes (id int);":
+            self.migrate(text)
+            self.grant_schema("public", backup)
+            self.assert_dumps(backup)
+        self.assertEqual(self.readable(backup), ["orders", "orders"])
+
+    def test_the_copy_of_a_rebuilt_table_returns_to_the_readers_that_get_its_successor(self):
+        backup, analyst, late = self.backup_role(), self.role("analyst"), self.role("late")
+        self.grant_schema("public", analyst)
+        self.migrate(POST + "CREATE TABLE fresh AS SELECT id FROM orders; DROP TABLE orders; ALTER TABLE fresh RENAME TO orders;")
+        self.assertEqual([self.readable(role) for role in (backup, analyst)], [[], []])
+        for role in backup, late:
+            self.grant_schema("public", role)
+        self.ends(0, self.run_cli("migrate", "--local"))
+        self.assert_dumps(backup)
+        self.assertEqual([self.readable(role) for role in (backup, analyst, late)], [["orders"], [], []])
+        self.sql(f"REVOKE ALL ON ALL TABLES IN SCHEMA syzygy_dropped FROM {backup}")
+        self.ends(0, self.run_cli("migrate", "--local"))
+        self.assertEqual(self.readable(backup), [])
+        self.restore("orders", "--as", "orders_before")
+        self.assertEqual(self.sql("TABLE orders_before"), [(1, 1)])
+
+    def test_a_grant_on_a_copy_does_not_stop_drop_role(self):
+        self.admin(f"ALTER ROLE {self.owner} CREATEROLE")
+        forms = (
+            "REVOKE ALL ON users FROM {0}; DROP ROLE {0};",
+            OUTSIDE + "REVOKE ALL ON users FROM {0}; DROP ROLE {0};",
+            "DO $$ BEGIN REVOKE ALL ON users FROM {0}; EXECUTE 'DROP ROLE ' || '{0}'; END $$;",
+            "DELETE FROM users WHERE id = 2; REVOKE ALL ON users FROM {0}; DROP USER {0};" + DROP_FAX,
+        )
+        clerk, leaving = self.role("clerk"), [f"leaving{i}_{self.database}" for i in range(len(forms))]
+        creations = "".join(f"CREATE ROLE {role};" for role in leaving)
+        self.migrate(USERS + creations + f"GRANT SELECT ON users TO {clerk}, {', '.join(leaving)};")
+        self.migrate(POST + "DELETE FROM users WHERE id = 1;")
+        for form, role in zip(forms, leaving, strict=True):
+            self.migrate(POST + form.format(role))
+            self.assertEqual(self.sql(f"SELECT to_regrole('{role}')"), [(None,)])
+        self.migrate(POST + f"DO $$ BEGIN IF false THEN DROP ROLE {clerk}; END IF; END $$;")
+        self.assertEqual(self.readable(clerk), ["users", "users", "users.fax"])
 
 
 class Backfills(ReadersTest):

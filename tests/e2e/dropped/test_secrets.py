@@ -51,6 +51,13 @@ class Secrets(DroppedTest):
             if text == POST + HASH:
                 self.sql("UPDATE clients SET token = 'live_key_' || id")
 
+    def test_the_copy_of_another_column_is_not_to_be_purged(self):
+        self.migrate("ALTER TABLE clients ADD notes text DEFAULT 'keep';")
+        ended = self.migrate(POST + FILL + "ALTER TABLE clients DROP COLUMN token, DROP COLUMN notes;")
+        self.assertEqual(ended.err.count("dropped purge"), 1, ended.err)
+        self.follow(ended, "dropped purge")
+        self.assertEqual(self.kept(), [("clients", 3), ("clients.notes", 3)])
+
     def test_each_way_to_lose_the_plain_values_is_asked_about(self):
         move = "CREATE TABLE keys AS SELECT id, token_hash FROM clients LIMIT 0; INSERT INTO keys SELECT id, md5(token) FROM clients;"
         for text, rule in (

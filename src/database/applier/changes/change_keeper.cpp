@@ -9,6 +9,7 @@
 #include "applier/statements.h"
 #include "base/join.h"
 #include "base/name.h"
+#include "db/copy_schema.h"
 #include "db/keeping.h"
 
 namespace syzygy::applier {
@@ -24,6 +25,13 @@ std::vector<db::ChangeGap> gaps_outside_transaction(const db::ChangeForecast& fo
   for (const db::ChangedTable& table : forecast.tables) gaps.push_back({name_in_gaps(table), reason});
   if (gaps.empty() && (runs_code || forecast.runs_code)) gaps.push_back({"", reason});
   return gaps;
+}
+
+// A sentence that follows another; empty if the error has no such remedy.
+std::string advice_on_schema(db::Connection& db, const db::SqlError& error) {
+  if (error.kind != db::SqlError::Kind::kPermissionDenied) return "";
+  const auto remedy = db::read_schema_remedy(db);
+  return remedy ? ". To keep such rows, have an administrator run: " + escape_controls(*remedy) + ";" : "";
 }
 
 class GapNamingOperation final : public Operation {
@@ -163,7 +171,7 @@ EarlyResult ChangeKeeper::continue_without_log(const db::SqlError& error) {
   } else if (watch_.refuses_gaps) {
     return refusal({{std::move(gap)}});
   }
-  report(context_.progress, Progress::Kind::kWarning, "cannot keep " + gap_text(gap));
+  report(context_.progress, Progress::Kind::kWarning, "cannot keep " + gap_text(gap) + advice_on_schema(db_, error));
   is_watching_ = false;
   return std::nullopt;
 }

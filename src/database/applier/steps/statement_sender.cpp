@@ -6,6 +6,7 @@
 #include "applier/repeat.h"
 #include "applier/row_access.h"
 #include "applier/statements.h"
+#include "applier/steps/role_drops.h"
 #include "db/counting.h"
 #include "migration/rewrite/sql/swap.h"
 
@@ -41,7 +42,8 @@ db::Sql<void> StatementSender::submit_statements(std::size_t from, std::size_t e
   for (std::size_t i = from; i < end; ++i) {
     if (step_.step.atomic && sets_transaction(step_, i) && i < prelude_end(step_)) continue;
     const bool announce = i > from && (i - from) % every == 0 && does_work(step_, i);
-    auto done = guard_rows(i);
+    auto done = release_roles(runner_.session(), step_, i);
+    if (done) done = guard_rows(i);
     if (done && i >= unprepared) {
       const StatementRange blocks = preparable_blocks(step_, i, end);
       unprepared = blocks.end;

@@ -7,6 +7,7 @@
 #include "applier/repeat.h"
 #include "applier/statements.h"
 #include "applier/steps/partition_indexes.h"
+#include "applier/steps/role_drops.h"
 #include "db/counting.h"
 #include "migration/sql/text/keywords.h"
 
@@ -89,8 +90,11 @@ Duration UnitRunner::lock_limit(std::size_t index, bool alone, YieldPolicy yield
   return alone && waiter.blocks_others() ? waiter.budget() : options_.lock_timeout;
 }
 
-// Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler.
+// Only a transaction can share one budget among several locks, or set a lock timeout behind a pooler. A role
+// loses its copies only together with its drop.
 bool UnitRunner::needs_transaction(std::size_t index, const LockWaiter& waiter) const {
+  if (index < step_.analyses.size() && !step_.analyses[index].is_block && drops_role(step_.analyses[index]))
+    return true;
   return waiter.blocks_others() && (waiter.locks_found() > 1 || !direct_) &&
          step_.analyses[index].in_transaction == migration::InTransaction::kAllowed &&
          bracket_of(step_.statements[index].text) == Bracket::kNone;

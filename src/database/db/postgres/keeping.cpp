@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "db/copy_schema.h"
 #include "db/postgres/message.h"
 #include "db/postgres/shared_json.h"
 #include "db/shared_sql.h"
@@ -49,6 +50,12 @@ json::object json_of(const Loss& loss) {
   return one;
 }
 
+std::string schema_remedy(bool has_schema, const std::string& role) {
+  const std::string schema(kDroppedSchema);
+  return has_schema ? "GRANT CREATE ON SCHEMA " + schema + " TO " + role
+                    : "CREATE SCHEMA " + schema + " AUTHORIZATION " + role;
+}
+
 PlannedCopy planned_copy_of(const json::object& copy) {
   using Obstacle = PlannedCopy::Obstacle;
   const auto text = [&](const char* key) { return json::value_to<std::string>(copy.at(key)); };
@@ -56,7 +63,6 @@ PlannedCopy planned_copy_of(const json::object& copy) {
                       .bytes = json::value_to<std::uint64_t>(copy.at("bytes")),
                       .remedy = {},
                       .request = json::serialize(copy)};
-  const std::string schema(kDroppedSchema);
   if (const json::value& obstacle = copy.at("obstacle"); obstacle == "privilege") {
     planned.obstacle = Obstacle::kPrivilege;
     planned.remedy = "GRANT SELECT ON " + text("table") + " TO " + text("role");
@@ -65,13 +71,22 @@ PlannedCopy planned_copy_of(const json::object& copy) {
     planned.remedy = "ALTER ROLE " + text("role") + " BYPASSRLS";
   } else if (obstacle == "schema") {
     planned.obstacle = Obstacle::kSchema;
-    planned.remedy = copy.at("has_schema").as_bool() ? "GRANT CREATE ON SCHEMA " + schema + " TO " + text("role")
-                                                     : "CREATE SCHEMA " + schema + " AUTHORIZATION " + text("role");
+    planned.remedy = schema_remedy(copy.at("has_schema").as_bool(), text("role"));
   }
   return planned;
 }
 
 }  // namespace
+
+Sql<std::string> read_schema_remedy(Connection& db) {
+  SYZYGY_TRY(db.begin_read());
+  const auto rows =
+      db.query("select (pg_catalog.to_regnamespace($1) is not null)::int, pg_catalog.quote_ident(current_user)",
+               {std::string(kDroppedSchema)});
+  db.rollback();
+  if (!rows) return std::unexpected(rows.error());
+  return schema_remedy(rows->at(0).at(0) == "1", rows->at(0).at(1));
+}
 
 Sql<void> set_request(Connection& db, const std::string& json) {
   return db.write({"select pg_catalog.set_config('syzygy.request', $1, true)", {json}});

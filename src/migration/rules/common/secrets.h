@@ -23,6 +23,11 @@ inline constexpr Ruling kSecretRuling{
 // Whether the write replaces a column's values by their own digest.
 inline bool digests_own_column(const RowWrite& write) { return write.value.digested.contains(write.column); }
 
+// What a finding of dropped-secret is `about`: the column, qualified by its table. It is empty for a whole table.
+inline ObjectName secret_column(const std::string& table, const std::string& column) {
+  return {ObjectKind::kOther, table, column};
+}
+
 // Where this migration, up to the current statement, or an earlier one has stored a digest of the table's column:
 // "column token_hash of table clients". Without a column, it looks for a digest in another table.
 std::optional<std::string> holder_of_digest(const Subject& subject, const ObjectName& table, const std::string& column);

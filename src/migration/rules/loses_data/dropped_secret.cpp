@@ -28,7 +28,8 @@ void check_dropped_secret(const Action& action, const Subject& subject, Report& 
     message = (action.is<op::Truncate>() ? "empties " : "drops ") + part_of(action) +
               ", whose values are hashed or encrypted in " + *holder;
   }
-  report.add({.message = message + ", but migrate keeps a copy of the unprotected values", .about = action.object});
+  report.add({.message = message + ", but migrate keeps a copy of the unprotected values",
+              .about = secret_column(action.object.name, is_table ? "" : action.part)});
 }
 
 }  // namespace

@@ -4,12 +4,13 @@ Each copy is committed before the step takes a lock. The step's transaction requ
 nothing else has gone. Otherwise it is rolled back, and starts again with new copies.
 """
 
+import re
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from typing import Any, Callable, ContextManager, Iterator, List, NamedTuple, Optional, TypeVar
 
 from django.db import DatabaseError, InterfaceError
 
-from ...analysis.sql.statements import precedes_queries
+from ...analysis.sql.statements import is_plain_query, precedes_queries
 from ...base.patching import replaced
 from ...daemon.plan import DOWN, UP
 from ..backends import ABORTED
@@ -22,6 +23,7 @@ LOST_COPIES_MAX = 10  # attempts; a process that applies the same migration may 
 
 T = TypeVar("T")
 _CURRENT = "syzygy_copies"  # an attribute of the connection while a migration runs
+_DROPS_ROLE = re.compile(r"(?i)\bDROP\s+(?:ROLE|USER|GROUP)\b")
 
 
 class CopyAgain(Exception):
@@ -96,8 +98,17 @@ class Copies:
             return call
 
         name = "unapply" if self._context.backward else "apply"
-        with replaced(self._store.db.connection, _CURRENT, self), replaced(migration, name, guarded(getattr(migration, name))):
-            yield
+        connection = self._store.db.connection
+        with replaced(connection, _CURRENT, self), replaced(migration, name, guarded(getattr(migration, name))):
+            with connection.execute_wrapper(self._releasing_roles):
+                yield
+
+    def _releasing_roles(self, execute: Callable[..., T], sql: Any, *more: Any) -> T:
+        """DROP ROLE would stop at the role's grants on the copies."""
+        text = self._store.db.text_of(sql)
+        if _DROPS_ROLE.search(text) and not is_plain_query(text) and self._store.db.transaction_state() != ABORTED:
+            self._store.release_roles(text)
+        return execute(sql, *more)
 
     @contextmanager
     def guarding(self) -> Iterator[None]:

@@ -147,8 +147,12 @@ class Store:
         self.db.raw(f"{requesting({'copy': copy, 'migration': migration})}; {do(body)}")
 
     def review_readers(self) -> None:
-        """Revokes the copies from the roles that can no longer read their sources."""
+        """Revokes the copies from the roles that can no longer read their sources, and grants them back to those that can again."""
         self.db.raw(block("review readers", self._own))
+
+    def release_roles(self, role_drop: str) -> None:
+        """Revokes the copies from the roles that this SQL is about to drop. It needs no transaction."""
+        self.db.raw(f"select pg_catalog.set_config('syzygy.role_drop', {literal(role_drop)}, true); {block('review readers', self._own)}")
 
     def has_expired(self) -> bool:
         self.db.raw(requesting(self._own))
