@@ -1110,7 +1110,7 @@ components:
           $ref: "#/components/schemas/Duration"
     CodedMessage:
       type: object
-      description: "A request's note, reason or message as data, from which the daemon writes the text that it stores. Ignored when detecting repeated requests: if an older daemon refuses the field (JSON_INVALID), repeat the request without it."
+      description: "A request's note, reason or message as data, from which the daemon writes the text that it stores. Ignored when detecting repeated requests."
       properties:
         code:
           type: string
@@ -1235,9 +1235,7 @@ components:
           type: boolean
           description: "the round has been APPLYING once"
         cause:
-          description: "absent: the daemon is version 0.1.0"
-          allOf:
-            - $ref: "#/components/schemas/Cause"
+          $ref: "#/components/schemas/Cause"
         gate:
           allOf:
             - $ref: "#/components/schemas/Gate"
@@ -1579,7 +1577,7 @@ components:
             type: string
         departed:
           type: array
-          description: "parties that joined with this plan and stopped waiting; not in `missing`. Empty from an older daemon"
+          description: "parties that joined with this plan and stopped waiting; not in `missing`"
           items:
             type: string
         counts:
@@ -1790,9 +1788,7 @@ components:
         archived:
           type: boolean
         releaseStatus:
-          description: "absent: an older daemon"
-          allOf:
-            - $ref: "#/components/schemas/ReleaseStatus"
+          $ref: "#/components/schemas/ReleaseStatus"
         excuseWarning:
           type: string
           description: "what continuing without any party can break, for people. Region has a more exact one"
@@ -1927,7 +1923,7 @@ components:
           description: "the operator, for an operator's action"
         planHash:
           type: string
-          description: "set for ROUND_OPENED; absent: an older daemon"
+          description: "set for ROUND_OPENED"
     JoinRequest:
       type: object
       required:
@@ -2630,7 +2626,7 @@ components:
           $ref: "#/components/schemas/Compatibility"
         usedApplied:
           type: boolean
-          description: "false: the request had no `applied`, or the daemon is older and ignored it"
+          description: "false: the request had no `applied`"
     GetTargetResponse:
       type: object
       properties:
@@ -2694,7 +2690,7 @@ components:
         storeFormat:
           type: integer
           minimum: 0
-          description: "the highest record format that this daemon writes to its store; 0: an older daemon"
+          description: "the highest record format that this daemon writes to its store"
         newestFormat:
           type: integer
           minimum: 0
