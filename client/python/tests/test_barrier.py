@@ -138,7 +138,7 @@ class RequestTest(BarrierTest):
         server = self.serve(barrier("WAITING"))
         self.client(server.url, token_file=self.file(f"{TOKEN}\r\n".encode("utf-8-sig"))).enter("ns", 3, "eu", "one")
         self.assertEqual(server.asked[0].headers["authorization"], f"Bearer {TOKEN}")
-        with self.assertRaisesRegex(ConfigurationError, "is UTF-16; save it as UTF-8"):
+        with self.assertRaisesRegex(ConfigurationError, "is not UTF-8 text; save it as UTF-8"):
             self.client(server.url, token_file=self.file(TOKEN.encode("utf-16")))
 
     def test_no_redirect_is_followed(self) -> None:

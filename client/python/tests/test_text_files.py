@@ -26,14 +26,14 @@ class TextFiles(unittest.TestCase):
             self.assertEqual(read_text("file"), "a\n\xe9\n")
 
     def test_another_encoding_is_refused_without_quoting_the_file(self):
-        for content, said in (
-            (b"\xff\xfe" + "secret".encode("utf-16-le"), "is UTF-16"),
-            (b"\xfe\xff" + "secret".encode("utf-16-be"), "is UTF-16"),
-            (b"secret\n" + "appended\r\n".encode("utf-16-le"), "as UTF-16 does"),
-            (b"secret\xe9\n", "another encoding"),
+        for content in (
+            b"\xff\xfe" + "secret".encode("utf-16-le"),
+            b"\xfe\xff" + "secret".encode("utf-16-be"),
+            b"secret\n" + "appended\r\n".encode("utf-16-le"),
+            b"secret\xe9\n",
         ):
             self.file.write_bytes(content)
-            with self.assertRaisesRegex(NotUtf8, f"{said}; save it as UTF-8") as caught:
+            with self.assertRaisesRegex(NotUtf8, "is not UTF-8 text; save it as UTF-8") as caught:
                 read_text("file")
             self.assertEqual(caught.exception.filename, "file")
             self.assertNotIn("secret", str(caught.exception))
@@ -63,6 +63,6 @@ class TextFiles(unittest.TestCase):
             Path(name).write_bytes(text.encode("utf-8-sig"))
             self.assertIn("known.txt", baseline())
             Path(name).write_bytes(text.encode("utf-16"))
-            with self.assertRaisesRegex(NotUtf8, f"is UTF-16.*{name}"):
+            with self.assertRaisesRegex(NotUtf8, f"is not UTF-8 text.*{name}"):
                 baseline()
             os.remove(name)

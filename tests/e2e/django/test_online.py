@@ -226,7 +226,7 @@ class WritingTest(OnlineTest):
         self.assertTrue(source.read_bytes().startswith(codecs.BOM_UTF8))
         text = steps.read_text()
         steps.write_text(text, encoding="utf-16")
-        self.assertIn("it is UTF-16; save it as UTF-8", self.manage("migrate", code=65))
+        self.assertIn("it is not UTF-8 text; save it as UTF-8", self.manage("migrate", code=65))
         steps.write_text(text, encoding="utf-8-sig", newline="\r\n")
         self.manage("check")
         self.manage("migrate")

@@ -1,4 +1,4 @@
-"""Reads the text files that users edit. An editor may add a byte order mark, end lines with CR LF, or save as UTF-16."""
+"""Reads the text files that users edit. An editor may add a byte order mark, or end lines with CR LF."""
 
 import codecs
 import errno
@@ -8,8 +8,8 @@ from typing import Callable, Optional
 class NotUtf8(OSError):
     """An ``OSError``, so that callers report it like any other file that cannot be read. It never quotes the file's content."""
 
-    def __init__(self, path: str, what: str) -> None:
-        super().__init__(errno.EILSEQ, f"it {what}; save it as UTF-8", path)
+    def __init__(self, path: str) -> None:
+        super().__init__(errno.EILSEQ, "it is not UTF-8 text; save it as UTF-8", path)
 
 
 def read_text(path: str, limit: Optional[int] = None) -> str:
@@ -32,11 +32,9 @@ def edit_text(path: str, change: Callable[[str], str]) -> None:
 
 
 def _decoded(content: bytes, path: str) -> str:
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raise NotUtf8(path, "is UTF-16")
-    if b"\0" in content:  # as after >> in Windows PowerShell
-        raise NotUtf8(path, "contains NUL bytes, as UTF-16 does")
+    if b"\0" in content:  # valid UTF-8, but never text: >> in Windows PowerShell appends UTF-16
+        raise NotUtf8(path)
     try:
         return content.decode("utf-8-sig").replace("\r\n", "\n").replace("\r", "\n")
     except UnicodeDecodeError:
-        raise NotUtf8(path, "is in another encoding") from None
+        raise NotUtf8(path) from None
