@@ -30,7 +30,7 @@ LAYERS = (
     ("applying",),
     ("authoring",),
     ("tenants",),
-    ("management", "apps", "probes", "quorum", "serving", "workers", "compat"),
+    ("management", "apps", "probes", "quorum", "serving", "workers"),
 )
 RANKS = {part: rank for rank, layer in enumerate(LAYERS) for part in layer}
 

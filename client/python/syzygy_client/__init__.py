@@ -4,8 +4,4 @@ The import name differs from django-syzygy's ``syzygy``, so that both can be ins
 ``makemigrations`` and the ``syzygy*`` commands. :class:`syzygy_client.quorum.SyzygyQuorum` is a quorum backend for django-syzygy.
 """
 
-from .compat import old_paths
-
 __version__ = "0.8.0"
-
-old_paths.install()

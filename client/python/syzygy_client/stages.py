@@ -4,9 +4,6 @@ This module does not import Django, so that ``settings.py`` can import :class:`S
 """
 
 import enum
-from typing import List
-
-__path__: List[str] = []  # this was a package in 0.6.0, and Python looks for its old modules only if it has a path
 
 
 class Stage(str, enum.Enum):

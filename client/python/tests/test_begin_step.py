@@ -44,7 +44,8 @@ class BeginStepTest(unittest.TestCase):
         with self.assertRaises(RunRevoked):
             self.begin(stop("RECOVERING"))
 
-    def test_an_older_daemon_allows_the_step_but_a_proxy_without_a_daemon_does_not(self):
-        self.begin(problem(404, "no such route", "ROUTE_UNKNOWN"))
+    def test_a_refusal_stops_the_step(self):
+        with self.assertRaisesRegex(SyzygyError, "no such route.*upgrade syzygyd"):
+            self.begin(problem(404, "no such route", "ROUTE_UNKNOWN"))
         with self.assertRaises(SyzygyError):
             self.begin(Reply(404, b"404 page not found"))

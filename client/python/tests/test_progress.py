@@ -1,4 +1,4 @@
-"""The typed progress that an applier sends, and its fallback for older daemons."""
+"""The typed progress that an applier sends."""
 
 import importlib.util
 import unittest
@@ -11,7 +11,7 @@ from syzygy_client.daemon.progress import LOCK_WAIT, Progress
 from syzygy_client.daemon.session import Pending, Session
 from syzygy_client.settings import load_rounds
 
-from .scripted import Reply, ScriptedServer, problem
+from .scripted import Reply, ScriptedServer
 from .test_presence import until
 
 WAIT = Progress("waiting", LOCK_WAIT, blocker_pid=7, blocker="session 7 (psql)", attempt=2, retry_in=0.25, waited=12.0)
@@ -82,32 +82,21 @@ class ProgressTest(unittest.TestCase):
     def test_running_has_a_kind_so_that_its_note_is_not_parsed(self):
         self.assertEqual(Progress("blocked by session 7").to_json(), {"note": "blocked by session 7", "kind": "KIND_RUNNING"})
 
-    def test_an_older_daemon_gets_the_note_and_can_still_abort_the_run(self):
-        def older(progress):
-            return problem(400, "kind: Cannot find field.", "JSON_INVALID") if "kind" in progress else Reply(200, {"severed": True})
+    def test_the_answer_can_abort_the_run(self):
+        self.applier(lambda _: Reply(200, {"severed": True})).progress(1, 3, "shop.0002", WAIT)
+        until(lambda: self.interrupts)
+        self.assertEqual(self.interrupts, ["the round was aborted"])
 
-        session = self.applier(older)
-        for count in (1, 2):
-            session.progress(1, 3, "shop.0002", WAIT)
-            until(lambda count=count: len(self.interrupts) == count)
-        self.assertEqual([tuple(one) for one in self.sent[1:]], [("stepIndex", "stepCount", "stepId", "note")] * 2)
+    def test_a_note_is_sent_with_its_code(self):
+        waiting = Progress("waiting", LOCK_WAIT, coded_note=coded("BLOCKED", session="session 7"))
+        self.applier(lambda _: Reply(200, {})).progress(1, 3, "shop.0002", waiting)
+        until(lambda: self.sent)
+        self.assertEqual(self.sent[0]["codedNote"], {"code": "BLOCKED", "arguments": {"session": "session 7"}})
 
-    def test_a_daemon_without_codes_still_gets_the_typed_fields(self):
-        def older(progress):
-            return problem(400, "codedNote: Cannot find field.", "JSON_INVALID") if "codedNote" in progress else Reply(200, {})
-
-        self.applier(older).progress(1, 3, "shop.0002", Progress("waiting", LOCK_WAIT, coded_note=coded("BLOCKED", session="session 7")))
-        until(lambda: len(self.sent) == 2)
-        self.assertEqual(self.sent[0].pop("codedNote"), {"code": "BLOCKED", "arguments": {"session": "session 7"}})
-        self.assertEqual(self.sent[0], self.sent[1])
-
-    def test_a_daemon_without_codes_gets_the_report_again_under_the_same_id(self):
-        def older(report):
-            return problem(400, "codedMessage: Cannot find field.", "JSON_INVALID") if "codedMessage" in report else Reply(200, {})
-
-        self.applier(None, older).report("FAILED", message="differs", codedMessage=coded("PLAN_DIFFERS"))
-        first, second = self.sent
-        self.assertEqual(first, {**second, "codedMessage": {"code": "PLAN_DIFFERS", "arguments": {}}})
+    def test_a_report_is_sent_with_its_code(self):
+        self.applier(None, lambda _: Reply(200, {})).report("FAILED", message="differs", codedMessage=coded("PLAN_DIFFERS"))
+        (report,) = self.sent
+        self.assertEqual(report["codedMessage"], {"code": "PLAN_DIFFERS", "arguments": {}})
 
 
 @unittest.skipUnless(importlib.util.find_spec("django"), "needs Django")

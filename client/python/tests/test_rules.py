@@ -105,10 +105,6 @@ class WordsTest(unittest.TestCase):
             round_rules.votes_line(one("GATHERING", "eu", "us", "ap", waitsFor="v41 runs")), "3 of 3: eu, us and ap have voted; v41 runs"
         )
 
-    def test_a_daemon_that_knows_no_votes(self) -> None:
-        self.assertTrue(round_rules.knows_no_votes(view(one("GATHERING", "eu")), Self("eu", "r")))
-        self.assertFalse(round_rules.knows_no_votes(view(one("GATHERING", "eu", "us", "ap")), Self("eu", "r")))
-
     def test_the_step_that_is_applied(self) -> None:
         plan = {"steps": [{"id": "a"}, {"id": "b"}]}
         applying = one("APPLYING", applier={"party": "eu"}, plan=plan, progress={"stepIndex": 1, "stepId": "b", "note": "attempt 2"})

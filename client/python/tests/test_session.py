@@ -1,4 +1,4 @@
-"""Joins against a scripted daemon: prefixes, votes, and the fallback for older daemons."""
+"""Joins against a scripted daemon: prefixes, votes, and refusals."""
 
 import unittest
 
@@ -119,28 +119,11 @@ class SessionTest(unittest.TestCase):
         self.assertTrue(self.session(None, steps=(), about={}, url=unused_url()).next().nothing_pending)
         self.assertEqual(len(self.warnings), 1)
 
-    def test_each_released_daemon_gets_the_fields_that_it_knows(self):
-        newest = ("manifest", "acceptsPrefix", "preDeploy", "applied")
-        for unknown in (newest, (*newest, "standing", "standingAll")):
-            for first in unknown:  # the message names any one of them
-
-                def older(asked, order=(first, *unknown)):
-                    found = [name for name in order if name in asked.body or name in asked.body["snapshot"]]
-                    return problem(400, f"{found[0]}: Cannot find field.", "JSON_INVALID") if found else NOTHING_PENDING
-
-                with self.subTest(unknown=unknown, first=first):
-                    session = self.session(older, steps=(), about={})
-                    self.assertTrue(session.next().nothing_pending)
-                    self.assertEqual(set(self.joins[-1]["snapshot"]), set(SNAPSHOT) - set(unknown))
-                    self.joins.clear()
-                    session.next()
-                    self.assertEqual(len(self.joins), 1)
-
-    def test_other_refusals_drop_no_field(self):
-        for refusal in (problem(400, "manifest.steps is invalid", "FIELD_INVALID"), problem(400, "voteFor: unknown", "JSON_INVALID")):
-            with self.assertRaises(Refused):
-                self.session(lambda _, refusal=refusal: refusal).next()
-            self.assertEqual(len(self.joins), 1)
+    def test_a_daemon_that_lacks_a_field_is_asked_once_and_must_be_upgraded(self):
+        refusal = problem(400, "acceptsPrefix: Cannot find field.", "JSON_INVALID")
+        with self.assertRaisesRegex(Refused, "acceptsPrefix: Cannot find field. If the daemon is older .* upgrade syzygyd"):
+            self.session(lambda _: refusal).next()
+        self.assertEqual(len(self.joins), 1)
 
 
 class RecordReleaseTest(unittest.TestCase):
@@ -158,7 +141,7 @@ class RecordReleaseTest(unittest.TestCase):
             warning = self.warning(Reply(200, {"compatibility": {"kind": f"KIND_{kind}", "step": B.id}}))
             self.assertEqual(B.id in warning, kind in ("LACKS_APPLIED", "CHECKSUM_DIFFERS"), kind)
 
-    def test_an_older_daemon_or_a_new_target_causes_no_warning(self):
+    def test_a_new_target_causes_no_warning(self):
         self.assertEqual(self.warning(problem(404, "not found")), "")
 
     def test_a_daemon_that_cannot_be_used_causes_only_a_warning(self):

@@ -180,7 +180,6 @@ class Migrate:
         self.forward = not options.get("migration_name")  # a named migration with nothing pending may be a finished revert
         self.planned: DjangoPlan = []
         self.recorded: object = None
-        self.unknown = UNKNOWN
         self.stages: Dict[str, str] = {}  # as first planned: the remaining steps must keep their stages after a takeover
         self.passed_gate = False
         self.has_only_waited = False  # for another process, which cleans up after the round
@@ -303,11 +302,11 @@ class Migrate:
                 self.forward = not any(backward for _, backward in planned.plan)
                 if not self.forward:
                     self.keeper.advise_on_revert(self.pre_deploy)
-            unstaged = PRE_DEPLOY if self.pre_deploy and not STAGED else self.unknown
+            unstaged = PRE_DEPLOY if self.pre_deploy and not STAGED else UNKNOWN
             plan = plan_of(planned.plan, self.pre_deploy, STAGED, bool(self.options.get("fake")), unstaged)
             if plan and not self.pre_deploy and stage_config.enabled():
                 stages = zip(plan.steps, step_stages(self.connection, planned.plan))
-                return plan.with_stages([self.stages.setdefault(step.id, stage) for step, stage in stages], self.unknown)
+                return plan.with_stages([self.stages.setdefault(step.id, stage) for step, stage in stages])
             return plan
         raise SyzygyError(
             f"Django {django.get_version()} produced no plan: this version is not supported by syzygy-client {__version__}. "

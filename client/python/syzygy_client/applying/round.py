@@ -12,15 +12,15 @@ from ..base.interrupts import Interrupted, Interrupts, unmasked
 from ..daemon import regions, round_rules
 from ..daemon.coded_message import coded
 from ..daemon.http_client import Daemon, Message
-from ..daemon.plan import DOWN, POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
+from ..daemon.plan import DOWN, PRE_DEPLOY, Plan
 from ..daemon.progress import Progress
 from ..daemon.region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
 from ..daemon.round_state import Claim, Snapshot, compare
-from ..daemon.session import VOTES_UNKNOWN, Applied, Elected, GateClosed, Pending, RunRevoked, Session
+from ..daemon.session import Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from ..database.applier_wait import WaitExpired
 from ..database.backends import state_of
 from ..database.fence import Changed, Claimed, FencedOut, Name, Target, words_of
-from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError, Unavailable
+from ..errors import ConfigurationError, RoundEnded, SyzygyError, Unavailable
 from ..settings import BARRIER, RoundSettings
 from .executor import DjangoPlan, Lost, Run, coded_failure, files_of, idle, is_restartable, limited
 from .migrating import CLIENT_VERSION, Migrate, voting
@@ -234,16 +234,7 @@ class Round(Migrate):
 
     def _goes_on(self, session: Session) -> bool:
         """Waits for the round's next event and handles it. Returns False when the command is finished."""
-        try:
-            now = session.next()
-        except Refused as refused:
-            said = str(refused)
-            if "voteFor" in said or "hold:" in said:
-                raise SyzygyError(VOTES_UNKNOWN) from None
-            if self.unknown != UNKNOWN or "STAGE_UNKNOWN" not in said:
-                raise
-            self.unknown = POST_DEPLOY  # a daemon of 0.1.0 requires a stage for each step; this is the safe one
-            return True
+        now = session.next()
         if isinstance(now, Elected):
             self._apply(session, now)
             return True

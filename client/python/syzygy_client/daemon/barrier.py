@@ -62,7 +62,7 @@ class BarrierClient:
             return None
 
     def leave(self, namespace: str, incarnation: str) -> None:
-        """Withdraws an entry, without retrying; if that fails, its lease expires. Errors are ignored, because a 0.1.0 daemon lacks this call."""
+        """Withdraws an entry, without retrying; if that fails, its lease expires."""
         try:
             self._daemon.ask(_path(namespace, "leave"), {"incarnation": incarnation}, patience=LEAVE_SECONDS)
         except Exception:  # the process is exiting, and this error must not hide the reason

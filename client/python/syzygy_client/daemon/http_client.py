@@ -312,6 +312,8 @@ def _refusal(endpoint: Endpoint, response: http.client.HTTPResponse, text: bytes
         detail += f". Set a token file with {token_setting}"
     if not known and status not in (401, 403):
         detail += ", with no explanation. Is this the HTTP address of a Syzygy daemon?"
+    if reason in ("JSON_INVALID", "ROUTE_UNKNOWN"):  # how a daemon refuses a field or a call that it does not know
+        detail = f"{detail.rstrip('.')}. If the daemon is older than this package, upgrade syzygyd"
     return Refused(f"{endpoint}: {detail}", reason, status)
 
 

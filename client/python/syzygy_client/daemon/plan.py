@@ -61,9 +61,9 @@ class Plan:
         stage = {"STAGE_PRE_DEPLOY": PRE_DEPLOY, "STAGE_POST_DEPLOY": POST_DEPLOY}.get(str(message.get("stage")), ALL)
         return cls(steps, stage, message.get("opaque", False) is True, message.get("retryWhenApplierLost", False) is True)
 
-    def with_stages(self, stages: Iterable[str], unknown: str = UNKNOWN) -> "Plan":
-        """The same steps with these stages, in order. `unknown` replaces UNKNOWN, which a daemon of 0.1.0 refuses."""
-        steps = (replace(step, stage=unknown if stage == UNKNOWN else stage) for step, stage in zip(self.steps, stages))
+    def with_stages(self, stages: Iterable[str]) -> "Plan":
+        """The same steps with these stages, in order."""
+        steps = (replace(step, stage=stage) for step, stage in zip(self.steps, stages))
         return replace(self, steps=tuple(steps))
 
     def extends(self, prefix: "Plan") -> bool:

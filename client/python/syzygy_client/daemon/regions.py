@@ -9,7 +9,6 @@ from ..errors import ConfigurationError, Refused, RoundEnded
 from ..settings import RoundSettings, Settings
 from . import round_rules
 from .http_client import Daemon, Message, printable, segment
-from .optional_fields import OF_JOIN, OptionalFields
 from .region_vote import Rollout, rollout_of
 from .release_check import INCOMPATIBLE
 
@@ -79,7 +78,7 @@ def end_vote_for_others(link: Settings, target: str, manifest: Message, store_ti
     """Ends the region's vote for the migrations that `manifest` lacks. It names no release, or it would count as the latest pipeline."""
     path = f"/v1/targets/{segment(target)}/join"
     body = {**visit(link), "manifest": manifest, "preDeploy": True}
-    OptionalFields(OF_JOIN).send(body, lambda known: _insist(link, path, known, "could not end the region's vote", store_timeout))
+    _insist(link, path, body, "could not end the region's vote", store_timeout)
 
 
 def visit(link: Settings) -> Message:

@@ -16,7 +16,7 @@ def record_release(link: Settings, target: str, release: str, manifest: Message)
     try:
         _, answer = Daemon(link).ask(f"/v1/targets/{segment(target)}/check-release", body, patience=PATIENCE_SECONDS)
     except (Trouble, SyzygyError) as error:
-        if isinstance(error, Refused) and error.status == 404:  # an older daemon, or a target that has had no round yet
+        if isinstance(error, Refused) and error.status == 404:  # a target that has had no round yet
             return ""
         return f"could not report the migrations of release {release} to the daemon: {error}"
     found = answer.get("compatibility") or {}

@@ -129,14 +129,6 @@ def has_quorum(round_: Message) -> bool:
     return number(round_, "present") >= number(round_.get("quorum") or {}, "parties") and not round_.get("missing")
 
 
-def knows_no_votes(view: Message, me: Self) -> bool:
-    """Whether the daemon ignored this process's vote, and makes it wait for the other parties."""
-    own = find_round(view, me.round)
-    if own is None or state_of(own) != GATHERING:
-        return False
-    return not has_quorum(own) and not any(m.get("incarnation") == me.incarnation and m.get("voteUntil") for m in own.get("members", []))
-
-
 def is_newer(known: Optional[Message], view: Message) -> bool:
     if known is None or known.get("epoch") != view.get("epoch"):
         return True

@@ -104,7 +104,7 @@ class Snapshot:
 
 
 def _known(step: Step) -> Step:
-    """Replaces an unknown stage, which a 0.1.0 daemon would refuse. The daemon does not use the stage of these steps."""
+    """Replaces a stage that the ledger does not know, which may be empty. The daemon does not use the stage of these steps."""
     return step if step.stage == PRE_DEPLOY else replace(step, stage=POST_DEPLOY)
 
 

@@ -16,7 +16,6 @@ from urllib.parse import quote
 from ..errors import Refused, RoundEnded, SyzygyError, Unavailable
 from . import round_rules
 from .http_client import BACKOFF_SECONDS, Daemon, Message, Trouble, printable, segment
-from .optional_fields import OF_CONFIRM_AND_REPORT, OF_JOIN, OF_PROGRESS, OptionalFields
 from .plan import Plan
 from .progress import Progress
 from .region_vote import why_uncounted
@@ -30,10 +29,6 @@ QUIET_SECONDS = 60.0  # CI systems kill silent jobs
 ASK_AGAIN_SECONDS = 1.0  # while the release gate waits for the sidecars
 REJOIN_SECONDS = 10.0  # for the join with a prefix, and for the one with the rest, even after the timeout
 LATE_PREFIXES_MAX = 3  # followed after the timeout without one succeeding; the next offer ends the wait
-VOTES_UNKNOWN = (
-    "the daemon is older than this package, and does not support votes. Upgrade syzygyd, or run all regions "
-    "together without --vote and --hold"
-)
 
 if hasattr(time, "CLOCK_BOOTTIME"):
 
@@ -122,12 +117,9 @@ class Session:
         self._at_gate = ""  # the status when the quorum was last complete, if the gate was closed: parties may have timed out since
         self._looked = False  # the round succeeded, but this database lacks its steps
         self._joined = False
-        self._join_fields = OptionalFields(OF_JOIN)
-        self._run_fields = OptionalFields(OF_CONFIRM_AND_REPORT)
         self.prefix: Optional[Plan] = None  # set while this process takes part with only these first steps of what is pending
         self._prefix_changed = False
         self._late_prefixes = 0
-        self._progress_fields = OptionalFields(OF_PROGRESS)  # belongs to the other thread
 
         self._lock = threading.Condition()  # guards what follows
         self.me = round_rules.Self(uuid.uuid4().hex)
@@ -238,10 +230,8 @@ class Session:
 
         what = "could not record the vote" if first_vote else "could not join the round"
         try:
-            answer = self._join_fields.send(
-                self._join_request(pending, deadline),
-                lambda body: self._daemon.insist(f"{self._base}/join", body, what, until, deadline - now() if pending.plan else 0),
-            )
+            body = self._join_request(pending, deadline)
+            _, answer = self._daemon.insist(f"{self._base}/join", body, what, until, deadline - now() if pending.plan else 0)
         except Unavailable:
             if self._joined:
                 self._give_up(self._view, reached=False)
@@ -275,10 +265,7 @@ class Session:
         """With nothing pending, returns at once, even without a daemon. It stays only to settle a round that lost its applier."""
         sent_at = now()
         try:
-            answer = self._join_fields.send(
-                self._join_request(pending, self._deadline),
-                lambda body: self._daemon.ask(f"{self._base}/join", body, patience=LEAVE_SECONDS),
-            )
+            _, answer = self._daemon.ask(f"{self._base}/join", self._join_request(pending, self._deadline), patience=LEAVE_SECONDS)
         except Trouble as trouble:
             self._warn(f"no migration is pending; could not report that to the daemon: {trouble}. No action is needed")
             return Applied("nothing to do: no migration is pending", nothing_pending=True)
@@ -300,9 +287,6 @@ class Session:
         if notice:
             self._say(notice)
         view = self._view or {}
-        if "voteFor" in self._about and self._member and round_rules.knows_no_votes(view, self.me):
-            self.leave("the daemon does not support votes")
-            raise SyzygyError(VOTES_UNKNOWN)
         if verdict == "VERDICT_DONE":
             one = round_rules.find_round(view, round_id)
             return self._voted(view, one) if one else Applied("voted", voted=True)
@@ -447,19 +431,12 @@ class Session:
     def begin_step(self, index: int) -> None:
         """Returns once the release gate lets this step start. Call it outside any transaction.
 
-        Raises :class:`GateClosed`, :class:`RunRevoked`, or :class:`~..errors.Unavailable` if no daemon answers."""
+        Raises :class:`GateClosed`, :class:`RunRevoked`, :class:`~..errors.Refused`, or :class:`~..errors.Unavailable` if no daemon answers."""
         patience = max(self._daemon.settings.connect_timeout, min(self._deadline - now(), REPORT_SECONDS))
         said = ""
         while True:
             body = {"request": self._request(), "roundId": self.me.running_round, "token": str(self.me.running), "stepIndex": index}
-            try:
-                answer = self._deliver(
-                    "begin-step", body, "could not ask the release gate, so the remaining migrations stay pending", patience
-                )
-            except Refused as refused:
-                if refused.reason == "ROUTE_UNKNOWN":  # an older daemon decides once per round
-                    return
-                raise
+            answer = self._deliver("begin-step", body, "could not ask the release gate, so the remaining migrations stay pending", patience)
             notice = printable(str(answer.get("notice") or ""))
             if answer.get("verdict") == "VERDICT_PROCEED":
                 return
@@ -542,7 +519,7 @@ class Session:
             allowed = min(patience, HURRIED_SECONDS) if self._hurried() else patience
             return self._daemon.clock() + began + allowed - now(), allowed
 
-        return self._run_fields.send(body, lambda known: self._daemon.insist(f"{self._base}/{verb}", known, what, until))
+        return self._daemon.insist(f"{self._base}/{verb}", body, what, until)[1]
 
     def _request(self) -> Message:
         self._sequence += 1
@@ -593,7 +570,7 @@ class Session:
         """True if the round was aborted. A failure is not retried, because the next report supersedes this one."""
         body = {"roundId": round_id, "incarnation": self.me.incarnation, "token": str(token), "progress": progress}
         try:
-            answer = self._progress_fields.send(body, lambda known: self._daemon.ask(f"{self._base}/progress", known, patience=2.0))
+            _, answer = self._daemon.ask(f"{self._base}/progress", body, patience=2.0)
         except (Trouble, SyzygyError):
             return False
         return bool(answer.get("severed"))

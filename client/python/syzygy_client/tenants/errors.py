@@ -1,10 +1,10 @@
 """Why tenants are not migrated."""
 
-from ..applying.tenant_failures import NAMES_MAX, TenantsFailed, counted, named
+from ..applying.tenant_failures import TenantsFailed
 from ..daemon.round_rules import EXIT_GATE, EXIT_PLAN
 from ..errors import SyzygyError
 
-__all__ = ["NAMES_MAX", "Paused", "ReleaseTooOld", "TenantsFailed", "counted", "named"]  # 0.6.0 defined all of them here
+__all__ = ["Paused", "ReleaseTooOld", "TenantsFailed"]
 
 
 class ReleaseTooOld(SyzygyError):

@@ -7,7 +7,6 @@ from typing import NamedTuple, Optional, Tuple
 
 from ..applying.tenant_failures import NAMES_MAX
 from ..daemon.http_client import Daemon, Message, Trouble, segment
-from ..daemon.optional_fields import OF_ACTIVITY, OptionalFields
 from ..daemon.progress import LOCK_WAIT, Progress
 from ..errors import SyzygyError
 from ..settings import Settings
@@ -30,13 +29,12 @@ class Counts(NamedTuple):
 
 
 class Status:
-    """A thread of its own reports the latest counts. Errors are ignored: a daemon of 0.5.0 refuses the report."""
+    """A thread of its own reports the latest counts. Errors are ignored, because the counts are only displayed."""
 
     def __init__(self, link: Settings, target: str) -> None:
         self._link, self._path = link, f"/v1/targets/{segment(target)}/activity"
         self._ended = threading.Event()
         self._thread: Optional[threading.Thread] = None
-        self._fields = OptionalFields(OF_ACTIVITY)  # belongs to that thread
         self.counts = Counts()
 
     def update(self, counts: Counts) -> None:
@@ -74,4 +72,4 @@ class Status:
             tenants["work"] = counts.work
         body = {"party": self._link.party, "host": socket.gethostname(), "tenants": {**tenants, **(counts.wait or {})}}
         with suppress(Trouble, SyzygyError):
-            self._fields.send(body, lambda known: Daemon(self._link).ask(self._path, known, patience=REPORT_SECONDS))
+            Daemon(self._link).ask(self._path, body, patience=REPORT_SECONDS)

@@ -47,7 +47,6 @@ from syzygy_client.base.patching import replaced
 from syzygy_client.base.tenants_backend import has_tenants
 from syzygy_client.daemon import regions, round_rules
 from syzygy_client.daemon.http_client import Daemon, segment
-from syzygy_client.daemon.optional_fields import OF_JOIN, OptionalFields
 from syzygy_client.daemon.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan
 from syzygy_client.daemon.progress import Progress
 from syzygy_client.database.column_defaults import preserving_defaults
@@ -494,8 +493,7 @@ class _Alone(Migrate):
         if manifest is not None:
             body.update(release=self.release, manifest=manifest, preDeploy=self.pre_deploy, clientVersion=CLIENT_VERSION)
         try:
-            path, daemon = f"/v1/targets/{segment(self.target_name)}/join", Daemon(self.rounds.link)
-            OptionalFields(OF_JOIN).send(body, lambda known: daemon.ask(path, known, patience=2.0))
+            Daemon(self.rounds.link).ask(f"/v1/targets/{segment(self.target_name)}/join", body, patience=2.0)
             target.bind()
         except Exception as error:  # waiting parties also poll the database
             if isinstance(error, Refused) and error.reason == "STAGE_DIFFERS" and not is_done:
