@@ -62,7 +62,6 @@ tests:
   - name: SyzygyIndeterminate
     interval: 1m
     input_series:
-      - {series: 'syzygy_indeterminate_targets{instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_indeterminate{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -75,13 +74,12 @@ tests:
   - name: SyzygyIndeterminate, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_indeterminate_targets{instance="a:7410"}', values: '0x10'}
+      - {series: 'syzygy_target_indeterminate{target="orders",instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyIndeterminate, exp_alerts: []}
   - name: SyzygyWaitsLong
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_wait_seconds{instance="a:7410"}', values: '901+60x10'}
       - {series: 'syzygy_target_wait_seconds{target="orders",instance="a:7410"}', values: '901+60x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -94,7 +92,7 @@ tests:
   - name: SyzygyWaitsLong, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_wait_seconds{instance="a:7410"}', values: '0+60x10'}
+      - {series: 'syzygy_target_wait_seconds{target="orders",instance="a:7410"}', values: '0+60x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyWaitsLong, exp_alerts: []}
   - name: SyzygyApplierLost
@@ -186,7 +184,6 @@ tests:
   - name: SyzygyTargetStuck
     interval: 1m
     input_series:
-      - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_stuck{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -199,13 +196,12 @@ tests:
   - name: SyzygyTargetStuck, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_stuck_targets{instance="a:7410"}', values: '0x10'}
+      - {series: 'syzygy_target_stuck{target="orders",instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyTargetStuck, exp_alerts: []}
   - name: SyzygyMigrationFailed
     interval: 1m
     input_series:
-      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_failed{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -218,7 +214,6 @@ tests:
   - name: SyzygyMigrationFailed, once for each target of several daemons
     interval: 1m
     input_series:
-      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '2x10'}
       - {series: 'syzygy_target_failed{target="orders",instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_failed{target="orders",instance="b:7410"}', values: '1x10'}
       - {series: 'syzygy_target_failed{target="billing",instance="a:7410"}', values: '1x10'}
@@ -234,28 +229,15 @@ tests:
             exp_annotations:
               summary: "a migration of billing has failed"
               runbook: 'Run syzygy status --target billing for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target billing --reason "...".'
-  - name: SyzygyMigrationFailed, from an earlier daemon
-    interval: 1m
-    input_series:
-      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '1x10'}
-    alert_rule_test:
-      - eval_time: 5m
-        alertname: SyzygyMigrationFailed
-        exp_alerts:
-          - exp_labels: {"severity": "ticket"}
-            exp_annotations:
-              summary: "a migration of a target has failed"
-              runbook: 'Run syzygy status --target NAME for the error. Fix the cause and rerun the pipeline, or withdraw the migration, or run syzygy abort --target NAME --reason "...".'
   - name: SyzygyMigrationFailed, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_failed_targets{instance="a:7410"}', values: '0x10'}
+      - {series: 'syzygy_target_failed{target="orders",instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyMigrationFailed, exp_alerts: []}
   - name: SyzygyPostDeployOverdue
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '345600x10'}
       - {series: 'syzygy_target_pending_post_deploy_seconds{target="orders",instance="a:7410"}', values: '345600x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -268,13 +250,12 @@ tests:
   - name: SyzygyPostDeployOverdue, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_pending_post_deploy_seconds{instance="a:7410"}', values: '259200x10'}
+      - {series: 'syzygy_target_pending_post_deploy_seconds{target="orders",instance="a:7410"}', values: '259200x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyPostDeployOverdue, exp_alerts: []}
   - name: SyzygyIncompatibleRelease
     interval: 1m
     input_series:
-      - {series: 'syzygy_incompatible_targets{instance="a:7410"}', values: '0x4 1x5'}
       - {series: 'syzygy_target_incompatible{target="orders",instance="a:7410"}', values: '_x5 1x5'}
     alert_rule_test:
       - {eval_time: 3m, alertname: SyzygyIncompatibleRelease, exp_alerts: []}
@@ -288,7 +269,6 @@ tests:
   - name: SyzygyReportsRejected
     interval: 1m
     input_series:
-      - {series: 'syzygy_rejected_regions{instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_rejected_regions{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -301,13 +281,12 @@ tests:
   - name: SyzygyReportsRejected, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_rejected_regions{instance="a:7410"}', values: '0x10'}
+      - {series: 'syzygy_target_rejected_regions{target="orders",instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyReportsRejected, exp_alerts: []}
   - name: SyzygyInstancesSilent
     interval: 1m
     input_series:
-      - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x70'}
       - {series: 'syzygy_target_silent_instances{target="orders",instance="a:7410"}', values: '2x70'}
     alert_rule_test:
       - eval_time: 65m
@@ -320,13 +299,12 @@ tests:
   - name: SyzygyInstancesSilent, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_silent_instances{instance="a:7410"}', values: '2x30 0x40'}
+      - {series: 'syzygy_target_silent_instances{target="orders",instance="a:7410"}', values: '2x30 0x40'}
     alert_rule_test:
       - {eval_time: 65m, alertname: SyzygyInstancesSilent, exp_alerts: []}
   - name: SyzygyBackfillWithoutWorker
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_backfill_without_worker_seconds{instance="a:7410"}', values: '1800x10'}
       - {series: 'syzygy_target_backfill_without_worker_seconds{target="orders",instance="a:7410"}', values: '1800x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -339,13 +317,12 @@ tests:
   - name: SyzygyBackfillWithoutWorker, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_oldest_backfill_without_worker_seconds{instance="a:7410"}', values: '900x10'}
+      - {series: 'syzygy_target_backfill_without_worker_seconds{target="orders",instance="a:7410"}', values: '900x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyBackfillWithoutWorker, exp_alerts: []}
   - name: SyzygyBackfillFailed
     interval: 1m
     input_series:
-      - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '1x10'}
       - {series: 'syzygy_target_failed_backfills{target="orders",instance="a:7410"}', values: '1x10'}
     alert_rule_test:
       - eval_time: 5m
@@ -358,7 +335,7 @@ tests:
   - name: SyzygyBackfillFailed, not firing
     interval: 1m
     input_series:
-      - {series: 'syzygy_failed_backfills{instance="a:7410"}', values: '0x10'}
+      - {series: 'syzygy_target_failed_backfills{target="orders",instance="a:7410"}', values: '0x10'}
     alert_rule_test:
       - {eval_time: 5m, alertname: SyzygyBackfillFailed, exp_alerts: []}
   - name: a lost store pages until an operator has paused or resumed the target
