@@ -9,7 +9,6 @@ imagePullSecrets: [] # for the Jobs, for example [{name: registry}]; the applica
 
 target: "" # required: the name that all regions share, for example orders-prod
 region: "" # required: this cluster's name, for example eu-west
-party: "" # the earlier name of `region`. Leave it empty: a value here overrides `region`, even one from --set
 release: "" # template; default: the tag or digest of migrations.image. Required if that is `latest` or missing
 # The clusters that must vote for a release before its post-deploy migrations run: their names, as in [eu-west, us-east], or their number.
 regions: "" # default: `regions` or `expect` in syzygy.toml, or else 1

@@ -129,6 +129,8 @@ class RenderedTest(unittest.TestCase):
                 charts.text("syzygyd", "syzygyd", values)
         for values, words in {
             "syzygy.region=": "syzygy.region is missing",
+            "syzygy.party=us-east": "set syzygy.region to us-east",
+            "syzygy.party=us-east,syzygy.region=": "set syzygy.region to us-east",
             "syzygy.database.secret=": "syzygy.database.secret",
             "syzygy.migrations.image=": "syzygy.migrations.image",
             "syzygy.postDeploy.hold=2 hours": "hold",
@@ -159,10 +161,9 @@ class RenderedTest(unittest.TestCase):
                 if command[0] == "syzygy":
                     self.assertLessEqual(flags_in(" ".join(command)), flags_in(help_of(os.environ["SYZYGY"], command[1])))
 
-    def test_either_setting_names_the_examples_region(self) -> None:
-        for setting in ("region", "party"):
-            env = pod_of(of_kind(charts.render("orders", "example", f"syzygy.{setting}=us-east"), "Job"))["containers"][0]["env"]
-            self.assertIn({"name": "SYZYGY_PARTY", "value": "us-east"}, env, setting)
+    def test_the_setting_names_the_examples_region(self) -> None:
+        env = pod_of(of_kind(charts.render("orders", "example", "syzygy.party=,syzygy.region=us-east"), "Job"))["containers"][0]["env"]
+        self.assertIn({"name": "SYZYGY_PARTY", "value": "us-east"}, env)
 
     def test_a_release_has_its_own_job_and_shares_the_cron_job(self) -> None:
         def names(settings: str) -> List[str]:
@@ -430,7 +431,7 @@ class Region:
 
     def render(self, version: str, files: Dict[str, str], settings: str = "") -> None:
         values = {
-            "party": self.party,
+            "region": self.party,
             "daemon": {"address": self.daemon, "secret": ""},
             "postDeploy": {"hold": "2s", "rollout": {"enabled": False}},
         }

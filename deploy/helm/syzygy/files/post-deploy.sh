@@ -240,7 +240,7 @@ check_rollout() {
 [[ -n ${SYZYGY_QUORUM:-}${SYZYGY_EXPECT:-}${SYZYGY_REGIONS:-} || " $* " =~ \ --(regions|expect)[\ =] ]] ||
   grep -Eqs "^\s*[\"']?(regions|expect)[\"']?\s*=" "${SYZYGY_CONFIG:-syzygy.toml}" || export SYZYGY_QUORUM=1
 
-# check_rollout shows that the release is deployed, even with no replica. An earlier syzygy ignores the variable, but would refuse --deployed.
+# check_rollout shows that the release is deployed, even with no replica.
 [ -z "${ROLLOUT_IMAGE:-}" ] || export SYZYGY_DEPLOYED=true
 
 while :; do

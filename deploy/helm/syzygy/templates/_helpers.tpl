@@ -63,7 +63,11 @@
 {{- end -}}
 
 {{- define "syzygy.region" -}}
-{{- .Values.syzygy.party | default .Values.syzygy.region | default "" -}}
+{{- /* The schema accepts unknown keys, and ignoring this one could rename the region. */ -}}
+{{- with .Values.syzygy.party -}}
+{{- fail (printf "syzygy.party is no longer supported: remove it, and set syzygy.region to %v. With --reuse-values, pass --set syzygy.party= --set syzygy.region=%v" . .) -}}
+{{- end -}}
+{{- .Values.syzygy.region | default "" -}}
 {{- end -}}
 
 {{- /* The names in syzygy.regions, separated by commas. Empty if that is a number. */ -}}

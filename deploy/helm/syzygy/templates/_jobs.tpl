@@ -38,7 +38,7 @@ annotations:
 {{- /* A list: the context, the purpose. The same for every release, so that an upgrade updates the CronJob and leaves its running Job alone. */ -}}
 {{- define "syzygy.cronJobName" -}}
 {{- $context := index . 0 -}}
-{{- $hash := list $context.Release.Name $context.Chart.Name $context.Values.syzygy.target ($context.Values.syzygy.party | default $context.Values.syzygy.region) | toJson | sha256sum | trunc 10 -}}
+{{- $hash := list $context.Release.Name $context.Chart.Name $context.Values.syzygy.target $context.Values.syzygy.region | toJson | sha256sum | trunc 10 -}}
 {{- printf "%s-%s-%s" ($context.Release.Name | trunc 24 | trimSuffix "-") (index . 1) $hash -}}
 {{- end -}}
 

@@ -24,7 +24,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end -}}
 
-{{- /* Values added after 0.1.0 are read as (.Values.a).b, because `helm upgrade --reuse-values` omits their defaults. */ -}}
+{{- /* Some values are read as (.Values.a).b, because `helm upgrade --reuse-values` keeps only the defaults of the first installation. */ -}}
 {{- define "syzygyd.serviceAccountName" -}}
 {{- (.Values.serviceAccount).name | default (ternary (include "syzygyd.fullname" .) "" (eq true ((.Values.serviceAccount).create | default false))) -}}
 {{- end -}}
