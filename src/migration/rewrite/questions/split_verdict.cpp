@@ -196,14 +196,25 @@ bool advise_on_replaced_key(Objection& refusal, const SplitSource& drop, std::sp
   return true;
 }
 
-// Lets the answer about widened keys reach each of their statements. Returns whether other lines have questions too.
-bool share_question(std::span<const SplitSource> sources, std::map<std::size_t, Stage>& questions) {
+// Removes the objections to keys that gain columns together, and returns one question in their place. `questions` are
+// those of SplitVerdict, and get every line of these keys, so that the answer reaches each.
+std::optional<Diagnostic> take_widened_keys(std::vector<Objection>& objections, const StatementOrigins& origins,
+                                            const Migration& original, std::span<const SplitSource> sources,
+                                            const SplitOptions& options, std::map<std::size_t, Stage>& questions) {
+  const auto is_about_them = [&](const Objection& objection) {
+    return origins.of(objection).widens_key && is_about_stage_of_key(objection.rule) && !objection.staged_by_author;
+  };
+  const auto first = std::ranges::find_if(objections, is_about_them);
+  if (options.organize || first == objections.end()) return std::nullopt;
   std::set<std::size_t> lines;
   for (const SplitSource& source : sources) {
     if (source.widens_key) lines.insert(source.place.line);
   }
   for (const std::size_t line : lines) questions.try_emplace(line, Stage::kPostDeploy);
-  return questions.size() > lines.size();
+  const bool by_line = questions.size() > lines.size() || !options.answers.empty();
+  Diagnostic question = diagnostic_of(about_original(*first, original, origins.of(*first), options, by_line));
+  std::erase_if(objections, is_about_them);
+  return question_about_widened_keys(std::move(question), lines, by_line);
 }
 
 // For an objection to a block, whose text has changed since it was a piece.
@@ -329,22 +340,10 @@ SplitVerdict judge_split(const Migration& original, const std::vector<Migration>
     if (objection.stops_split && takes_stage && objection.rule != kStageAmbiguous.id)
       verdict.questions.try_emplace(origins.of(objection).place.line, objection.stage);
   }
-  const auto is_about_widening = [&](const Objection& objection) {
-    return origins.of(objection).widens_key && is_about_stage_of_key(objection.rule) && !objection.staged_by_author &&
-           !options.organize;
-  };
-  const auto widening = std::ranges::find_if(objections, is_about_widening);
-  const bool widens_by_line = widening != objections.end() && share_question(sources, verdict.questions);
+  if (auto question = take_widened_keys(objections, origins, original, sources, options, verdict.questions))
+    verdict.refusals.push_back(std::move(*question));
   const bool by_line = verdict.questions.size() > 1 || !options.answers.empty();
   for (const Objection& objection : objections) {
-    if (is_about_widening(objection)) {
-      if (&objection != &*widening) continue;
-      const Diagnostic first =
-          diagnostic_of(about_original(objection, original, origins.of(objection), options, by_line));
-      verdict.refusals.push_back(
-          question_about_widened_keys(first, sources, widens_by_line || !options.answers.empty()));
-      continue;
-    }
     const bool is_authors = (options.organize || objection.staged_by_author) && !objection.comes_first();
     if (is_authors || !objection.stops_split) {
       verdict.notes.push_back(diagnostic_of(objection));

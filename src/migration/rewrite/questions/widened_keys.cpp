@@ -52,11 +52,7 @@ bool is_about_stage_of_key(std::string_view rule) {
          rule == kLateForeignKeyDrop.id || rule == kChangedKeyAction.id;
 }
 
-Diagnostic question_about_widened_keys(Diagnostic first, std::span<const SplitSource> sources, bool by_line) {
-  std::set<std::size_t> lines;
-  for (const SplitSource& source : sources) {
-    if (source.widens_key) lines.insert(source.place.line);
-  }
+Diagnostic question_about_widened_keys(Diagnostic first, const std::set<std::size_t>& lines, bool by_line) {
   first.problem = fmt::format(
       "replaces several keys with wider ones (lines {}). They change together, so one release runs with the keys of "
       "the other: its ON CONFLICT fails, and the old keys reject rows that differ only in the new columns",

@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <set>
-#include <span>
 #include <string_view>
 
 #include "migration/rewrite/draft.h"
@@ -21,8 +20,8 @@ std::set<std::size_t> statements_of_widened_keys(const SplitDraft& draft);
 // Whether the one question replaces that of the rule.
 bool is_about_stage_of_key(std::string_view rule);
 
-// Turns the question about one of the keys into the one about all. `by_line`: --stage without a line is taken, or would
-// answer more.
-Diagnostic question_about_widened_keys(Diagnostic first, std::span<const SplitSource> sources, bool by_line);
+// Turns the question about one of the keys into the one about all these lines. `by_line`: --stage without a line is
+// taken, or would answer more.
+Diagnostic question_about_widened_keys(Diagnostic first, const std::set<std::size_t>& lines, bool by_line);
 
 }  // namespace syzygy::migration

@@ -204,7 +204,8 @@ class StageAlignment {
          "Does every row that old code writes satisfy " + replacement.successor.description() + "?",
          {stage_fix("if old code's rows satisfy the new constraint, replace the old one before the deployment",
                     Stage::kPreDeploy),
-          unsplit_fix()}});
+          edit_fix("if old code may violate the new constraint, keep the old one in this migration, and move the drop "
+                   "and the addition to a later one")}});
   }
 
   // Two triggers on one event must never fire together, so both change in the stage that the author chooses.
