@@ -8,6 +8,7 @@
 
 #include "db/quote.h"
 #include "migration/effects/operation_traits.h"
+#include "migration/schema/builtin_types.h"
 #include "migration/schema/names.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/split_output.h"
@@ -84,7 +85,10 @@ class UnusedKeys {
     if (may_fill_or_rename(action)) *this = {};
     if (!is_certain) return;
     const auto* const column = action.as<op::AddColumn>();
-    if (column != nullptr && !column->fills_itself && !action.if_exists) columns_.emplace(action.object, action.part);
+    // A domain may have a default of its own.
+    const bool starts_null = column != nullptr && !column->fills_itself &&
+                             migration::is_servers_own(migration::type_named(column->type).name);
+    if (starts_null && !action.if_exists) columns_.emplace(action.object, action.part);
     const auto* const key = action.as<op::AddConstraint>();
     if (key != nullptr && key->not_valid && is_on_null_columns(action)) keys_.emplace(action.object, action.part);
   }

@@ -27,6 +27,7 @@ class NewColumns(DroppedTest):
     def test_a_key_on_a_column_that_may_have_values_is_refused(self):
         for before in (
             "ALTER TABLE notes ADD a int DEFAULT 9;",
+            "CREATE DOMAIN ninth AS int DEFAULT 9; ALTER TABLE notes ADD a ninth;",
             "ALTER TABLE notes ADD a int; ALTER TABLE notes ALTER a TYPE bigint USING 9;",
             "ALTER TABLE notes ADD a int; INSERT INTO notes VALUES (2, 1);",
             f"ALTER TABLE notes ADD a int, {KEY.format('id')};",
