@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "api/database_errors.h"
+#include "base/database_errors.h"
 
 namespace syzygy::api {
 namespace {

@@ -8,6 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 API = ROOT / "src/coordinator/api"
+DATABASE_ERRORS = ROOT / "src/shared/base/database_errors.cpp"
 
 STRING = r'"(?:[^"\\]|\\.)*"'
 ON_ANY_MESSAGE = {"error", "sql_state", "file", "line", "leftover"}
@@ -15,7 +16,7 @@ ON_ANY_MESSAGE = {"error", "sql_state", "file", "line", "leftover"}
 Use = tuple[str, set[str]]  # a code and the names of its arguments
 
 
-def table(file: str, name: str) -> str:
+def table(file: str | Path, name: str) -> str:
     """The body of a C++ array."""
     return re.search(rf"\b{name}\[\] = \{{\n(.*?)\n\}};", (API / file).read_text(), re.DOTALL)[1]
 
@@ -71,8 +72,8 @@ class Codes(unittest.TestCase):
 
 class Phrases(unittest.TestCase):
     def test_the_tables_for_released_clients_are_frozen(self) -> None:
-        released = int(re.search(r"kReleasedErrors = (\d+)", (API / "database_errors.cpp").read_text())[1])
-        phrases = re.findall(r"^ *(\{\".*\},)$", table("database_errors.cpp", "kDatabaseErrors"), re.MULTILINE)[:released]
+        released = int(re.search(r"kReleasedErrors = (\d+)", DATABASE_ERRORS.read_text())[1])
+        phrases = re.findall(r"^ *(\{\".*\},)$", table(DATABASE_ERRORS, "kDatabaseErrors"), re.MULTILINE)[:released]
         for file in ("redact_error.cpp", "redact_note.cpp"):
             for name in re.findall(r"std::string_view (\w+)\[\]", (API / file).read_text()):
                 phrases += re.findall(STRING, re.sub(r"//.*", "", table(file, name)))

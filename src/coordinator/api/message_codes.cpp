@@ -6,11 +6,11 @@
 #include <optional>
 #include <string_view>
 
-#include "api/database_errors.h"
-#include "api/phrase.h"
 #include "api/statement_head.h"
 #include "api/validation.h"
+#include "base/database_errors.h"
 #include "base/duration.h"
+#include "base/phrase.h"
 
 namespace syzygy::api {
 namespace {

@@ -2,9 +2,9 @@
 #include <optional>
 #include <span>
 
-#include "api/database_errors.h"
-#include "api/phrase.h"
 #include "api/redaction.h"
+#include "base/database_errors.h"
+#include "base/phrase.h"
 
 namespace syzygy::api {
 namespace {

@@ -2,10 +2,10 @@
 #include <optional>
 #include <span>
 
-#include "api/phrase.h"
 #include "api/redaction.h"
 #include "api/statement_head.h"
 #include "api/validation.h"
+#include "base/phrase.h"
 
 namespace syzygy::api {
 namespace {

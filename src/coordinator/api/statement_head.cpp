@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <span>
 
-#include "api/phrase.h"
 #include "base/join.h"
+#include "base/phrase.h"
 #include "base/text.h"
 
 namespace syzygy::api {

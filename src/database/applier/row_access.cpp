@@ -99,6 +99,7 @@ class UnusedKeys {
   }
 
  private:
+  // More than runs_unknown_code(): a key must not trust a column that any call may have filled.
   static bool may_fill_or_rename(const migration::Action& action) {
     return may_read_rows(action) || runs_unknown_code(action) || migration::sets(action, "search_path") ||
            action.is<op::Write, op::Call, op::AlterColumnType, op::RenameColumn, op::RenameObject, op::SetSchema,

@@ -38,7 +38,7 @@ std::string expanded_sql(const std::string& name) {
   for (std::size_t open = sql.find('{'); open != std::string::npos; open = sql.find('{', open + 1)) {
     const std::size_t length = sql.find('}', open) - open - 1;
     const auto part = all_statements().find(sql.substr(open + 1, length));
-    if (part != all_statements().end()) sql.replace(open, length + 2, " " + part->second);
+    if (part != all_statements().end()) sql.replace(open, length + 2, " " + part->second + " ");
   }
   return sql;
 }

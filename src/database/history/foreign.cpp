@@ -287,6 +287,10 @@ Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directo
   return drift;
 }
 
+bool lists(const ForeignHistory& theirs, const KnownStep& step) {
+  return RecordedVersions(theirs, {step}).applied(step);
+}
+
 std::string to_text(const KeptTable& kept) { return kept.tool + " " + kept.table; }
 
 std::optional<KeptTable> kept_table(std::string_view text) {

@@ -52,6 +52,9 @@ struct Drift {
 // and is not drift.
 Drift drift_of(const ForeignHistory& kept, const std::vector<KnownStep>& directory, const std::vector<StepId>& applied);
 
+// Whether the tool takes the step for applied. Only the last row of a repeatable file counts.
+bool lists(const ForeignHistory& theirs, const KnownStep& step);
+
 // A kept table, and its encoding in the fence row.
 struct KeptTable {
   std::string tool;

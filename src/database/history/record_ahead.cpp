@@ -103,9 +103,13 @@ ListingChange plan_listing(const db::SqlSyntax& db, const KeptTable& kept, const
       change.queries.push_back(std::move(query));
     }
   };
+  const auto theirs = std::ranges::find_if(snapshot.foreign, &ForeignHistory::kept);
   for (const StepId& id : goal.deferred) {
     const auto step = std::ranges::find_if(directory, [&](const KnownStep& one) { return same_id(one.id, id); });
-    if (step == directory.end() || states.is_applied(id) || states.is_recorded_ahead(id)) continue;
+    if (step == directory.end() || states.is_applied(id)) continue;
+    // A repeatable file may return to a text whose row a later one has superseded.
+    const bool is_superseded = step->repeatable && theirs != snapshot.foreign.end() && !lists(*theirs, *step);
+    if (states.is_recorded_ahead(id) && !is_superseded) continue;
     listed.push_back(id);
     write(*step, Direction::kUp);
     change.recorded.push_back(id);

@@ -25,7 +25,7 @@ std::unexpected<Error> amended_but(const migration::Migration& file, const std::
 
 std::string backfill_repair(const migration::Migration& file, const history::BackfillRecord& backfill,
                             const migration::CommandFlags& flags) {
-  const bool started = !backfill.position.empty();
+  const bool started = backfill.done > 0;
   std::string text = std::string(started ? "begun" : "queued") + " the earlier backfill. Cancel it" +
                      (started ? ", which leaves the rows that it has changed as they are" : "") +
                      ", then rerun this command: " + suggest(suggested::kBackfillCancel, flags, {file.id.value});

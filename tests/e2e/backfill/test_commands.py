@@ -310,7 +310,7 @@ class OnPostgres(BackfillTest):
         self.expect(80, self.backfill("run", "--batch-rows", "10"), "the next run resumes it")
         status = self.status()
         self.assertEqual((status["state"], status["done"], status["percent"]), ("failed", 50, 50))
-        self.assertRegex(status["error"], "NOT NULL|SQLSTATE 23502, table orders, column n")
+        self.assertRegex(status["error"], 'NOT NULL|column "n" of relation "orders" violates not-null')
         self.sql("UPDATE orders SET price = 1 WHERE id = 55")
         self.expect(0, self.backfill("run"))
         self.assertEqual(self.counts(), [1])

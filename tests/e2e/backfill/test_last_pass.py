@@ -17,7 +17,8 @@ VISIT = "UPDATE users SET visits = 1 WHERE id = {}".format
 
 
 class LastPass(StepsTest):
-    settings = 'dir = "migrations"\n'  # with numbered files, --to can stop before the backfill
+    # With numbered files, --to can stop before the backfill. A keeping trigger would wait for the writer before the first batch.
+    settings = 'dir = "migrations"\nkeep_changed = "off"\n'
 
     def filled(self, key, write, rows=2000, unfilled=1):
         """The table grows while the first batch waits. `write` then holds its row until the last pass waits for that."""

@@ -433,6 +433,7 @@ class OnCall(DashboardCase):
         show.click('[data-target="phone"]')
         show.wait_text("h1", "phone")
         self.assertTrue(self.in_sight("h1"), "what was clicked is seen without scrolling")
+        wait_until("the round is drawn", lambda: show.all(".path li"))
         tops = show.run("return [...document.querySelectorAll('.path li')].map((n) => n.getBoundingClientRect().top);")
         self.assertEqual(len(tops), 4)
         self.assertEqual(len(set(tops)), 1, "the way of a round is one line")

@@ -24,7 +24,7 @@ OTHERS = set(
     """--hostname --port --username --keep --preset --test-dir --output-on-failure --quorum-timeout --help --rounds --long --list --values --from-literal --cert --key
     --executor --wait --deploy --jobs --seed --with --story --shrink --install --component --prefix --strip-components --update --noinput --no-check-order
     --sample --page --data-only --table --schema-only --no-owner --exclude-schema --exclude-table --type --force-conflicts --wait-for-jobs --selector --all-containers --tail --ignore-errors
-    --tag --only --installed --shell --from-file --set --weeks --server --rm --privileged --build-context --build-arg --short --no-edit --no-install --fail-with-body --json --create-only --fail-level""".split()
+    --tag --only --installed --shell --from-file --set --reuse-values --weeks --server --rm --privileged --build-context --build-arg --short --no-edit --no-install --fail-with-body --json --create-only --fail-level""".split()
 )
 
 

@@ -120,6 +120,18 @@ class Scenarios(CliTest):
         self.project.run(v3, "run --timeout 300ms -- true", code=81)
         self.project.run(v3, "run --timeout 300ms --dir migrations -- true", code=81, DATABASE_URL="")
 
+    def test_flyway_sees_a_deferred_text_to_which_the_file_returns(self) -> None:
+        last = "SELECT checksum FROM flyway_schema_history WHERE script = 'R__fees.sql' ORDER BY installed_rank DESC LIMIT 1"
+        v2 = self.shipped(self.v1, fees=LATE)
+        deferred = self.project.sql(last)
+        v3 = self.shipped(v2, (1, 2), fees=3)
+        self.assertNotEqual(self.project.sql(last), deferred)
+        v4 = self.shipped(v3, (1, 2, 3), fees=LATE)
+        self.assertEqual(self.project.sql(last), deferred)
+        self.project.finish(v4)
+        self.assertEqual(self.project.sql(last), deferred)
+        self.project.run(v3, "migrate --post-deploy")
+
     def test_a_history_that_is_longer_than_the_daemon_keeps(self) -> None:
         v2 = self.shipped(self.v1, tuple(range(1, 270)))
         self.project.accepts(self.shipped(v2, fees=2))

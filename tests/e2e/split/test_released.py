@@ -67,11 +67,13 @@ class ReleasedFilesTest(SplitFilesTest):
     def test_forced_row_security(self) -> None:
         security = "ALTER TABLE items ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY visible ON items USING (id > 1)"
         self.assertRegex(self.pre_deploy("widen", ROWS + security), "warning: .*row-level security")
-        output = self.assert_stops()
+        self.assertIn("row-level security would hide rows from the copy", self.migrate("--post-deploy", code=STEP_FAILED))
+        output = self.migrate("--post-deploy", "--keep-dropped", "0", code=STEP_FAILED)
         self.assertIn("BYPASSRLS", output)
         self.execute("INSERT INTO items VALUES (3, 30, 'c')")
         self.administer(self.printed(output, "UPDATE "))
-        self.finish()
+        self.migrate("--post-deploy", "--keep-dropped", "0")
+        self.assert_no_helpers()
         self.execute("ALTER TABLE items NO FORCE ROW LEVEL SECURITY")
         self.assertEqual(self.values("qty"), [10, 20, 30])
 

@@ -92,7 +92,7 @@ class ConcurrentWritesTest(SplitFilesTest):
         with self.connect() as application:
             with application.transaction():
                 application.execute(held)
-                applier = self.start_migrate("--pre-deploy")
+                applier = self.start_migrate("--pre-deploy", "--keep-changed", "off")  # a keeping trigger would wait before the first batch
                 self.wait_for_blocked_statement("ctid")
                 for write in writes:
                     self.execute(write)

@@ -69,7 +69,8 @@ class SplitFilesTest(CliTest):
 
     def assert_no_helpers(self) -> None:
         names = self.column(
-            "SELECT tgname FROM pg_trigger UNION SELECT proname FROM pg_proc UNION SELECT attname FROM pg_attribute WHERE NOT attisdropped"
+            "SELECT tgname FROM pg_trigger UNION SELECT proname FROM pg_proc UNION SELECT attname FROM pg_attribute JOIN pg_class c ON c.oid = attrelid "
+            "WHERE NOT attisdropped AND relnamespace::regnamespace::text <> 'syzygy_dropped'"
         )
         self.assertEqual([name for name in names + self.checks() if "syzygy_" in name], [])
 

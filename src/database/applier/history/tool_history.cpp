@@ -116,8 +116,10 @@ db::Sql<void> ToolHistory::write_kept_row(const history::RunInfo& run, const Ste
   row.if_exists = kept->table;
   // A row that is recorded ahead is there, and after a revert it stays until Target::record_ahead() removes it.
   if (is_ahead && step.direction == Direction::kDown) return {};
-  row.queries = is_ahead ? history::queries_to_refresh(db_, *kept, step.id, run.directory)
-                         : history::queries_to_keep(db_, *kept, step, run.directory, listed, took, run.who);
+  // Each run of a repeatable file gets a row, because only its last one counts.
+  row.queries = is_ahead && !history::is_repeatable(step.id)
+                    ? history::queries_to_refresh(db_, *kept, step.id, run.directory)
+                    : history::queries_to_keep(db_, *kept, step, run.directory, listed, took, run.who);
   if (!cache_->adopted) {
     // A kept table that lacks a row would say that the other tool has reverted the step.
     row.instead = ledger_.set_kept_table("");

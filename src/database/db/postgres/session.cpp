@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "address/secret_files.h"
+#include "base/database_errors.h"
 #include "db/change_log.h"
 #include "db/pacing.h"
 
@@ -323,7 +324,9 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   if (exchange.error) return;  // the first one is the cause
   const std::string shown = withholds_messages_ ? message_without_rows(result) : server_message(result);
   exchange.error = {kind_of(state), one_line(address::without(shown, secrets_)), state, line_in(message)};
-  exchange.error->without_rows = one_line(address::without(message_without_rows(result), secrets_));
+  const auto known = filter_database_error(one_line(shown), state);
+  exchange.error->without_rows =
+      one_line(address::without(known ? known->kept : message_without_rows(result), secrets_));
   // Its SQLSTATE is that of any missing privilege, and its message is translated.
   exchange.error->rows_filtered = field(result, PG_DIAG_SOURCE_FUNCTION) == "check_enable_rls" ||
                                   field(result, PG_DIAG_CONSTRAINT_NAME) == kRowGuardName;

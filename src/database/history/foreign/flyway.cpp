@@ -53,6 +53,12 @@ std::vector<db::Query> keep_flyway(const KeptStep& kept) {
   const KnownStep& step = kept.step;
   const std::string version(migration::without_baseline_suffix(step.id.value));
   const bool baseline = step.id.value.ends_with(migration::kBaselineSuffix);
+  if (!kept.up && step.repeatable) {
+    return {
+        db::Query{"delete from {table} where checksum = cast($2 as integer) and installed_rank = "
+                  "(select max(installed_rank) from {table} where version is null and script = $1)",
+                  {step.script, sum_of(step)}}};
+  }
   if (!kept.up) return replace_row(kept, "version", version);
   std::string description = step.name;
   std::ranges::replace(description, '_', ' ');

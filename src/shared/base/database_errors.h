@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy::api {
+namespace syzygy {
 
 inline constexpr std::string_view kErrorOmitted =
     "the error text is omitted because it may contain row data; see the applier's output or the database's log";
@@ -34,4 +34,4 @@ std::optional<FilteredError> filter_released_database_error(std::string_view lin
 
 bool is_sql_state(std::string_view text);
 
-}  // namespace syzygy::api
+}  // namespace syzygy

@@ -1,8 +1,8 @@
-#include "api/database_errors.h"
+#include "base/database_errors.h"
 
-#include "api/phrase.h"
+#include "base/phrase.h"
 
-namespace syzygy::api {
+namespace syzygy {
 namespace {
 
 constexpr DatabaseError kDatabaseErrors[] = {
@@ -181,4 +181,4 @@ bool is_sql_state(std::string_view text) {
   return text.size() == 5 && text.find_first_not_of("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == std::string_view::npos;
 }
 
-}  // namespace syzygy::api
+}  // namespace syzygy

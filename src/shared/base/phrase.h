@@ -19,7 +19,7 @@
 #include <string>
 #include <string_view>
 
-namespace syzygy::api {
+namespace syzygy {
 
 inline constexpr std::size_t kPlaceholderBytesMax = 400;
 
@@ -33,4 +33,4 @@ std::optional<PhraseMatch> match_phrase(std::string_view phrase, std::string_vie
 // Matches all of `text`, and returns what is kept.
 std::optional<std::string> match_whole(std::string_view phrase, std::string_view text);
 
-}  // namespace syzygy::api
+}  // namespace syzygy

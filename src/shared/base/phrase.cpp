@@ -1,14 +1,14 @@
-#include "api/phrase.h"
+#include "base/phrase.h"
 
 #include <algorithm>
 
-namespace syzygy::api {
+namespace syzygy {
 namespace {
 
-constexpr std::string_view kDecimalDigits = "0123456789";
+constexpr std::string_view kPhraseDigits = "0123456789";
 
 bool is_name_byte(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || kDecimalDigits.contains(c) || c == '_' || c == '.' ||
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || kPhraseDigits.contains(c) || c == '_' || c == '.' ||
          static_cast<unsigned char>(c) >= 0x80;
 }
 
@@ -18,7 +18,7 @@ std::size_t run_length(std::string_view text, Allowed allowed) {
 }
 
 std::size_t number_length(std::string_view text) {
-  return std::min(text.size(), text.find_first_not_of(kDecimalDigits));
+  return std::min(text.size(), text.find_first_not_of(kPhraseDigits));
 }
 
 std::size_t name_length(std::string_view text) { return number_length(text) > 0 ? 0 : run_length(text, is_name_byte); }
@@ -27,7 +27,7 @@ std::size_t duration_length(std::string_view text) {
   std::size_t length = 0;
   for (std::size_t at = 0; at < text.size(); at = length + 1) {
     const std::size_t digits =
-        run_length(text.substr(at), [](char c) { return c == '.' || kDecimalDigits.contains(c); });
+        run_length(text.substr(at), [](char c) { return c == '.' || kPhraseDigits.contains(c); });
     const std::string_view rest = text.substr(at + digits);
     if (!rest.starts_with(' ')) break;
     const std::string_view unit =
@@ -92,4 +92,4 @@ std::optional<std::string> match_whole(std::string_view phrase, std::string_view
   return match && match->rest.empty() ? std::optional(std::move(match->kept)) : std::nullopt;
 }
 
-}  // namespace syzygy::api
+}  // namespace syzygy
