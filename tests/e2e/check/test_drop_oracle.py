@@ -71,7 +71,7 @@ class LedgerTest(unittest.TestCase):
         cls.postgres = cls.enterClassContext(closing(Postgres()))
 
     def test_an_early_copy_misses_a_write_of_old_code(self):
-        self.assertIn("after old code inserts first, it is None", self.loss(PRE))
+        self.assertRegex(self.loss(PRE), r"after old code inserts first( \(.*\))?, it is None")
 
     def test_a_late_copy_overwrites_a_write_of_new_code(self):
         self.assertIn("after new code inserts first, it is None", self.loss(POST))

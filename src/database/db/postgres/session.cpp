@@ -72,6 +72,13 @@ std::string message_without_rows(const PGresult* result) {
   return message + " (the message may quote a row; see the server's log)";
 }
 
+// The daemon filters it again, and would take a final "..." for full stops.
+std::optional<std::string> known_error_without_values(const std::string& line, const std::string& state) {
+  return filter_database_error(line, state).transform([](const FilteredError& known) {
+    return known.kept.ends_with("...") ? known.kept + " (omitted)" : known.kept;
+  });
+}
+
 SqlError::Kind kind_of(std::string_view state) {
   if (state == "55P03" || state == "40P01" || state == "40001") return SqlError::Kind::kLockTimeout;
   if (state == "42501") return SqlError::Kind::kPermissionDenied;
@@ -324,9 +331,8 @@ void PostgresSession::take_error(const PGresult* result, Exchange& exchange) {
   if (exchange.error) return;  // the first one is the cause
   const std::string shown = withholds_messages_ ? message_without_rows(result) : server_message(result);
   exchange.error = {kind_of(state), one_line(address::without(shown, secrets_)), state, line_in(message)};
-  const auto known = filter_database_error(one_line(shown), state);
-  exchange.error->without_rows =
-      one_line(address::without(known ? known->kept : message_without_rows(result), secrets_));
+  const std::string plain = known_error_without_values(one_line(shown), state).value_or(message_without_rows(result));
+  exchange.error->without_rows = one_line(address::without(plain, secrets_));
   // Its SQLSTATE is that of any missing privilege, and its message is translated.
   exchange.error->rows_filtered = field(result, PG_DIAG_SOURCE_FUNCTION) == "check_enable_rls" ||
                                   field(result, PG_DIAG_CONSTRAINT_NAME) == kRowGuardName;
