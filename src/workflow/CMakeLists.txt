@@ -37,7 +37,7 @@ syzygy_library(syzygy_workflow
   release/recent_ids.cpp
   run/row_counts.cpp text/row_count_text.cpp
   repair/changed_rows.cpp
-  run/rehearsal.cpp
+  run/rehearsal.cpp run/instance_relay.cpp
   tenants/tenant.cpp tenants/tenant_query.cpp tenants/tenant_url.cpp
   tenants/combined.cpp tenants/repairs.cpp tenants/visit.cpp
   tenants/guards.cpp

@@ -84,7 +84,7 @@ Exit run_instance(const Context& context, const RunArgs& args, InstanceReporter&
 Exit run_command(const Context& context, const RunArgs& args) {
   SYZYGY_TRY(require_instance(context));
   InstanceReporter instance(context, args.instance_file, args.start_within);
-  if (const auto kept = instance.prepare(); !kept) return exit_with(kept.error());
+  SYZYGY_TRY(instance.prepare());
   Duration end_within = InstanceReporter::kFinalReportMax;
   const auto admitted = admit_instance(context, args, instance, end_within);
   bool was_stopped = false;

@@ -72,7 +72,7 @@ class Sidecar {
   }
 
   Attempt<void> prepare() {
-    if (const auto kept = instance_.prepare(); !kept) return exit_with(kept.error());
+    SYZYGY_TRY(instance_.prepare());
     if (!args_.probe_file.empty()) {
       // Remove a stale file from an earlier start.
       const auto folder = std::filesystem::path(args_.probe_file).parent_path();

@@ -18,7 +18,7 @@ bool reads_database_url(const Settings& s) {
 // With a quorum, only `migrate` reads it, because it cannot work without a database. The checks of a pull request never
 // connect unasked.
 bool deploys_with_database_url(const Flags& flags, const Settings& s) {
-  static const std::set<std::string> kCommands{"migrate", "run", "wait", "can-deploy", "doctor", "workload"};
+  static const std::set<std::string> kCommands{"migrate", "run", "sidecar", "wait", "can-deploy", "doctor", "workload"};
   const bool deploys =
       s.regions.empty() ? s.command == "migrate" && (s.quorum || !s.expect.empty()) : kCommands.contains(s.command);
   return deploys && flags.origin("--database") == Origin::kDefault;

@@ -307,7 +307,8 @@ void declare_run(CLI::App& app, Commands& commands, Settings& s) {
   syzygy run --target orders --region eu-west --release v42 --dir migrations -- ./server
 
 It waits for the release's pre-deploy migrations, starts the command, forwards signals to it, and reports the end when the command
-and all its descendants have exited. The database is optional, and is only read. Without --dir, the daemon's record of the release is used.
+and all its descendants have exited. Without --dir, the daemon's record of the release is used. The database is optional, and is only read.
+Until the instance is reported, it shows its release there with an advisory lock.
 
 Exit codes: 0 or any other code of the command; 2 usage; 65 the release is incompatible with the schema; 81 its migrations were not applied in time;
 126 the command cannot be executed; 127 the command was not found; 128+n interrupted by signal n.)");
@@ -324,12 +325,15 @@ void declare_sidecar(CLI::App& app, Commands& commands, Settings& s) {
               "Name of the application's process, whose exit is reported [report when the sidecar is stopped]");
   flags->text("--pid-file", args.pid_file,
               "File with the ID of the application's process; the sidecar ends with that process");
+  add_database(*flags, s);
   add_daemon(*flags, s);
   sub->footer(R"(Examples:
   syzygy sidecar --target orders --region eu-west --release v42 --probe-file /run/syzygy/may-start   # in a Kubernetes pod
   syzygy sidecar --target orders --region eu-west --release v42 --pid-file /run/orders.pid --instance-file /var/lib/orders/instance
 
-An unreachable daemon never stops the application. Exit codes: 0 stopped; 2 usage.)");
+An unreachable daemon never stops the application. Until the instance is reported, it shows its release in --database, if that is set.
+
+Exit codes: 0 stopped; 2 usage.)");
 }
 
 }  // namespace

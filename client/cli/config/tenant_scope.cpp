@@ -17,13 +17,14 @@ concept Among = (std::same_as<Args, Listed> || ...);
 // There is no fallback, so a new command must be added here.
 struct TenantScopeOf {
   // They never read the application's database. For `withdraw`, `migrate` checks each history.
-  TenantScope operator()(
-      const Among<InitArgs, NewArgs, ExplainArgs, WithdrawArgs, SchemaArgs, VerifyArgs, CaptureArgs, VoteArgs,
-                  PresenceArgs, SidecarArgs, StatusArgs, SeverArgs, LeaveArgs, AuditArgs> auto&) const {
+  TenantScope operator()(const Among<InitArgs, NewArgs, ExplainArgs, WithdrawArgs, SchemaArgs, VerifyArgs, CaptureArgs,
+                                     VoteArgs, PresenceArgs, StatusArgs, SeverArgs, LeaveArgs, AuditArgs> auto&) const {
     return {};
   }
   // The lead answers for all: it permits a release last and forbids one first, and only the lead has rounds.
-  TenantScope operator()(const Among<WaitArgs, CanDeployArgs, RunArgs, ResolveArgs> auto&) const { return {}; }
+  TenantScope operator()(const Among<WaitArgs, CanDeployArgs, RunArgs, SidecarArgs, ResolveArgs> auto&) const {
+    return {};
+  }
   // They read every tenant's history, through NativeDatabase.
   TenantScope operator()(const Among<PlanArgs, LintArgs, SplitArgs> auto&) const { return {}; }
   // The statistics cover a whole database. It refuses if the query names another.

@@ -10,6 +10,7 @@
 #include "base/shell.h"
 #include "client/cli/daemon.h"
 #include "client/cli/run/sidecar_machine.h"
+#include "workflow/pending/migrations.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/region_terms.h"
 #include "workflow/text/suggested_command.h"
@@ -17,10 +18,9 @@
 namespace syzygy::cli {
 namespace {
 
-constexpr Duration kAskedAgain{2'000};     // while the application is held back
-constexpr Duration kAttemptMin{200};       // minimum time for a report, even past --start-within
-constexpr Duration kLastAttempts{1'000};   // the final part of the time for reporting an end
-constexpr Duration kRefusedAgain{60'000};  // retry interval while the connection settings are unusable
+constexpr Duration kAskedAgain{2'000};    // while the application is held back
+constexpr Duration kAttemptMin{200};      // minimum time for a report, even past --start-within
+constexpr Duration kLastAttempts{1'000};  // the final part of the time for reporting an end
 
 }  // namespace
 
@@ -42,23 +42,22 @@ Attempt<void> require_instance(const Context& context) {
 InstanceReporter::InstanceReporter(const Context& context, std::string instance_file, Duration start_within)
     : context_(context), s_(context.settings), instance_file_(std::move(instance_file)), start_within_(start_within) {}
 
-Result<void> InstanceReporter::prepare() {
+Attempt<void> InstanceReporter::prepare() {
+  const auto opened = open_client(context_);
+  if (!opened) {
+    return exit_with(kExitUsage, "not starting, because this instance could never report its release: " +
+                                     opened.error().error.message);
+  }
+  client_ = *opened;
   if (instance_file_.empty()) return {};
   earlier_ = read_instances(instance_file_);
-  return write_instances(instance_file_, earlier_);
-}
-
-Client* InstanceReporter::client() {
-  if (client_ == nullptr) {
-    const auto opened = open_client(context_);
-    if (!opened) context_.reporter.info(opened.error().error.message);
-    client_ = opened.value_or(nullptr);
-  }
-  return client_.get();
+  if (const auto kept = write_instances(instance_file_, earlier_); !kept) return exit_with(kept.error());
+  return {};
 }
 
 void InstanceReporter::begin(BootTime unanswered_since) {
   instance_ = random_incarnation().value;
+  instance_accepted_ = false;
   keep();
   last_response_at_ = unanswered_since;
   attend_at_ = BootClock::now();
@@ -67,21 +66,20 @@ void InstanceReporter::begin(BootTime unanswered_since) {
 bool InstanceReporter::report_end(Duration within) {
   v1::AttendRequest last = request();
   last.set_ended(true);
-  Client* const daemon = client();
   end_may_heal_ = false;
-  if (daemon == nullptr) return false;
   // The client's pauses grow to seconds, so one call would miss a daemon that returns shortly before the limit.
   const BootTime now = BootClock::now();
   if (within >= kAttempt) {
-    const auto answer = daemon->attend(last, Bound{plus(now, within - kLastAttempts), nullptr});
+    const auto answer = client_->attend(last, Bound{plus(now, within - kLastAttempts), nullptr});
     if (answer || !may_heal(answer.error())) return answer.has_value();
   }
-  const auto answer = daemon->attend(last, Bound{plus(now, within), nullptr});
+  const auto answer = client_->attend(last, Bound{plus(now, within), nullptr});
   end_may_heal_ = !answer && may_heal(answer.error());
   return answer.has_value();
 }
 
 void InstanceReporter::end(Duration within) {
+  release_lock_.reset();
   const bool is_retry = owes_end_ && instance_.empty();
   if (is_retry) {
     instance_ = earlier_.front();
@@ -112,6 +110,21 @@ void InstanceReporter::step(const StopSource* stop) {
   if (!is_admitted() && BootClock::now() - last_response_at_ >= patience_) {
     waited_ = patience_;
     admit(Admission::kUnreachable);
+  }
+  if (has_instance() && !instance_accepted_ && is_admitted()) show_in_database();
+}
+
+void InstanceReporter::show_in_database() {
+  if (s_.database.empty() || workflow::dialect_of(s_.database) != migration::Dialect::kPostgres) return;
+  if (!release_lock_) {
+    release_lock_.emplace(s_.database, workflow::target_options(context_, workflow::Reach::kToRead),
+                          applier::ReleaseLock::Instance{s_.party, s_.release, host_});
+  }
+  if (const std::string obstacle = release_lock_->take_obstacle(); !obstacle.empty()) {
+    context_.reporter.warn(
+        "a post-deploy migration can run under this instance until it is reported, because it "
+        "cannot show its release in the database either: " +
+        obstacle);
   }
 }
 
@@ -151,16 +164,11 @@ v1::AttendRequest InstanceReporter::request() const {
 }
 
 void InstanceReporter::attend(const StopSource& stop) {
-  Client* const daemon = client();
   const BootTime now = BootClock::now();
-  if (daemon == nullptr) {
-    attend_at_ = plus(now, kRefusedAgain);
-    return admit(Admission::kRejected);
-  }
   BootTime until = plus(now, kAttempt);
   if (!is_admitted()) until = std::min(until, std::max(plus(last_response_at_, patience_), plus(now, kAttemptMin)));
   const bool stopping = context_.stop.signal() != 0 && &stop == &context_.stop;
-  const auto answer = daemon->attend(request(), Bound{until, stopping ? nullptr : &stop});
+  const auto answer = client_->attend(request(), Bound{until, stopping ? nullptr : &stop});
   if (answer) {
     accepted(*answer);
   } else if (answer.error().reason != reasons::kStopped) {
@@ -182,7 +190,8 @@ void InstanceReporter::refused(const Error& error) {
 void InstanceReporter::accepted(const v1::AttendResponse& answer) {
   const BootTime now = BootClock::now();
   last_response_at_ = now;
-  reported_ = true;
+  reported_ = instance_accepted_ = true;
+  release_lock_.reset();
   patience_ = start_within_;
   backoff_.reset();
   warned_.clear();

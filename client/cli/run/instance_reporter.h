@@ -1,16 +1,18 @@
 // instance_reporter.h - reports one application instance to the daemon, for `syzygy run` and `syzygy sidecar`.
 //
-// A daemon outage never prevents the application from starting or running. An end that cannot be reported is left to
-// the next process with the same instance file. The caller drives it: step() whenever due() has come. Belongs to one
-// thread.
+// A daemon outage never prevents the application from starting or running. Until a daemon accepts the instance, it
+// shows its release in --database. An end that cannot be reported is left to the next process with the same instance
+// file. The caller drives it: step() whenever due() has come. Belongs to one thread.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "applier/release_lock.h"
 #include "base/backoff.h"
 #include "base/process.h"
 #include "client/cli/context.h"
@@ -29,11 +31,10 @@ class InstanceReporter {
   // `context` must outlive it. `instance_file` may be empty.
   InstanceReporter(const Context& context, std::string instance_file, Duration start_within);
 
-  // Reads the instance file, and checks that it can be written. Errors: those of write_instances().
-  Result<void> prepare();
+  // Call it first. It fails if the daemon's settings or the instance file are unusable.
+  Attempt<void> prepare();
 
-  // Null if the connection settings are unusable, for example if a secret is not mounted yet. Each call retries.
-  Client* client();
+  Client& client() { return *client_; }
 
   // Starts to report a new instance. The daemon has not answered since `unanswered_since`.
   void begin(BootTime unanswered_since = BootClock::now());
@@ -67,6 +68,7 @@ class InstanceReporter {
   void refused(const Error& error);
   void accepted(const v1::AttendResponse& answer);
   void admit(Admission why);
+  void show_in_database();
   void keep();
   void warn(const std::string& text);
 
@@ -79,6 +81,8 @@ class InstanceReporter {
   std::shared_ptr<Client> client_;
   std::string instance_;              // the current instance; empty after the application exits
   std::vector<std::string> earlier_;  // earlier instances whose exit is unreported, newest first
+  bool instance_accepted_ = false;
+  std::optional<applier::ReleaseLock> release_lock_;
   Admission admission_ = Admission::kWaiting;
   Duration waited_{};            // the patience that has run out, for kUnreachable
   bool reported_ = false;        // a daemon has accepted a report from this process

@@ -13,6 +13,7 @@ from django.core.exceptions import MiddlewareNotUsed
 
 from . import workers
 from .daemon import presence
+from .database.release_locks import ReleaseLocks
 from .settings import ROUNDS, RoundSettings, load_rounds
 
 
@@ -38,7 +39,7 @@ def begin(**_: Any) -> None:
 
 def _begin_as(command: str) -> None:
     if not hasattr(mail, "outbox"):
-        presence.begin(lambda: wanted(os.environ), command)
+        presence.begin(lambda: wanted(os.environ), command, ReleaseLocks)
 
 
 class Begins:

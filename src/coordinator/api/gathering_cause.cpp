@@ -6,6 +6,7 @@
 
 #include "api/cause_text.h"
 #include "api/release_status.h"
+#include "base/join.h"
 #include "base/name.h"
 #include "base/release_name.h"
 #include "base/step_order.h"
@@ -15,6 +16,7 @@
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/pause.h"
+#include "round/relayed.h"
 #include "round/rules.h"
 #include "round/support.h"
 #include "round/view.h"
@@ -183,6 +185,29 @@ class Gathering {
              (r_.plan.opaque ? "." : ", or its pipeline votes with --deployed."));
   }
 
+  // The host of an instance names its command or its database connection, which an operator needs to find it.
+  void locate_instances(const round::GateView& gate) {
+    std::set<std::string> relayed;
+    std::set<std::string> silent;
+    for (const auto& [instance, presence] : record_.gate.presences.all()) {
+      const auto is_its_group = [&seen = presence](const round::Running& group) {
+        return group.party == seen.party && group.release == seen.release;
+      };
+      if (presence.host.empty() || std::ranges::none_of(gate.holds, is_its_group)) continue;
+      if (round::is_relayed(instance)) {
+        relayed.insert(abbreviated(presence.release) + " in " + presence.party.value +
+                       " cannot report, and was last seen as " + presence.host +
+                       ". Each post-deploy run checks whether it has stopped.");
+      } else if (presence.silent) {
+        silent.insert(presence.host);
+      }
+    }
+    for (const std::string& sentence : first_few(relayed)) out_.add(sentence);
+    if (silent.empty()) return;
+    out_.sentences.push_back(escape_controls("Last heard from: " + join_text(first_few(silent), ", ") +
+                                             (silent.size() > kCommandsPerKind ? " and others." : ".")));
+  }
+
   void gated(const round::GateView& gate) {
     out_.step = r_.plan.steps[gate.step].id.value;
     if (gate.on_hold(record_.gate.mode)) {
@@ -207,6 +232,7 @@ class Gathering {
     }
     for (const RegionRollback& rollback : rollbacks_of(record_)) live.erase(rollback.party);
     if (!live.empty()) await_rollout(gate, live);
+    locate_instances(gate);
     if (!gate.reused_names.empty()) {
       out_.add(
           "If an image has that name by mistake, stop it, and restart any instance that then still holds the gate.");

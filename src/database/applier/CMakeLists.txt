@@ -13,5 +13,5 @@ syzygy_library(syzygy_applier
   backfill/rematch.cpp
   changes/change_keeper.cpp changes/keeping_triggers.cpp changes/step_writes.cpp
   counting/step_counter.cpp
-  confinement.cpp history/build_records.cpp index_steps.cpp)
+  confinement.cpp history/build_records.cpp index_steps.cpp release_lock.cpp)
 target_link_libraries(syzygy_applier PUBLIC syzygy_history syzygy_db_postgres syzygy_db_sqlite syzygy_migration_rewrite syzygy_migration_tenants)

@@ -18,6 +18,7 @@
 #include "applier/history/editor.h"
 #include "applier/history/local_steps.h"
 #include "applier/index_steps.h"
+#include "applier/release_lock.h"
 #include "applier/setup.h"
 #include "applier/steps/keeping_operation.h"
 #include "applier/steps/operation.h"
@@ -68,6 +69,7 @@ class GuardedTarget final : public Target {
   Result<std::vector<history::AuditEntry>> audit() override { return reader_.audit(); }
   Result<std::vector<history::AuditEntry>> deployments() override { return reader_.deployments(); }
   Result<void> record_deployment(const history::AuditEntry& entry) override { return setup_.record_deployment(entry); }
+  Result<std::optional<std::vector<ShownRelease>>> shown_releases() override { return read_shown_releases(session_); }
 
   Result<migration::DependencyGraph> definitions() override { return catalog_.definitions(); }
   Result<std::string> default_schema() override { return catalog_.default_schema(); }

@@ -242,6 +242,14 @@ struct BackfillDecision {
   std::string reason;
 };
 
+// The instances of one release in one region that no daemon has accepted (release_lock.h).
+struct ShownRelease {
+  std::string id;  // the same whichever of them holds the lock
+  std::string region;
+  std::string release;
+  std::string connection;  // of the holder, for messages
+};
+
 // The part of a Target that the applier's loop uses (applier.h).
 class StepTarget {
  public:
@@ -290,6 +298,8 @@ class Target : public StepTarget {
   virtual Result<std::vector<history::AuditEntry>> deployments() = 0;
   // Needs no claim, because a release may have nothing to apply. REQUIRES: prepare().
   virtual Result<void> record_deployment(const history::AuditEntry& entry) = 0;
+  // Those of options.target. nullopt if this server cannot have them: it is a standby, or not PostgreSQL.
+  virtual Result<std::optional<std::vector<ShownRelease>>> shown_releases() = 0;
   // For PlanRequest::definitions.
   virtual Result<migration::DependencyGraph> definitions() = 0;
   // The schema of a migration's unqualified objects; "" if none in the search path exists.

@@ -1,5 +1,5 @@
 set(shared_sql ledger locks copies copy_readers plan_copies take_copy change_log change_triggers watch_changes change_reads description
-  counts constraints)
+  counts constraints release_locks)
 list(TRANSFORM shared_sql REPLACE ".+" "${CMAKE_SOURCE_DIR}/client/python/syzygy_client/shared_sql/\\0.sql")
 list(TRANSFORM shared_sql PREPEND "kSharedSql=" OUTPUT_VARIABLE constants)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/shared_sql_files.cpp)

@@ -31,7 +31,7 @@ std::string missing_steps_text(const std::vector<std::string>& steps) {
 
 }  // namespace
 
-StartCheck::StartCheck(const Context& context, const StartOptions& args, Client* client,
+StartCheck::StartCheck(const Context& context, const StartOptions& args, Client& client,
                        std::optional<std::vector<migration::Migration>> directory)
     : context_(context),
       config_(context.config),
@@ -102,18 +102,17 @@ StartCheck::Verdict StartCheck::by_database(const ReleaseState& state) {
   const v1::Compatibility own = compatibility_as_recorded(*state.manifest, *state.compared, config_.release);
   confirmed_ = own.kind() == v1::Compatibility::KIND_COMPATIBLE && !state.plan_error && !args_.start_within_given;
   record(*state.manifest);
-  Verdict verdict = verdict_of(compatibility_to_start(context_, client_, *state.manifest, *state.compared,
+  Verdict verdict = verdict_of(compatibility_to_start(context_, &client_, *state.manifest, *state.compared,
                                                       config_.release, daemon_bound(kStartCallMax).until));
   if (!state.plan_error || verdict.kind != Verdict::Kind::kCompatible) return verdict;
   return {Verdict::Kind::kInvalid, state.plan_error->message, plan_exit_code(*state.plan_error)};
 }
 
 StartCheck::Verdict StartCheck::by_daemon() {
-  if (client_ == nullptr) return {Verdict::Kind::kUnknown, "the settings of the daemon are unusable"};
   if (!reader_) return ask_daemon(nullptr);
-  const auto seen = get_target(*client_, config_.target, daemon_bound(kStartCallMax));
+  const auto seen = get_target(client_, config_.target, daemon_bound(kStartCallMax));
   if (!seen) return unanswered(seen.error());
-  const auto target = with_complete_ids(seen->target(), reader_->directory(), *client_, context_.within(kStartCallMax));
+  const auto target = with_complete_ids(seen->target(), reader_->directory(), client_, context_.within(kStartCallMax));
   if (!target) return unanswered(target.error());
   unanswered_since_.reset();
   const auto state = reader_->compare_with(*target);
@@ -132,7 +131,7 @@ StartCheck::Verdict StartCheck::ask_daemon(const v1::Manifest* manifest) {
   request.set_release(config_.release);
   request.set_may_lack_indexes(true);
   if (manifest != nullptr) *request.mutable_manifest() = *manifest;
-  const auto answer = client_->check_release(request, daemon_bound(kStartCallMax));
+  const auto answer = client_.check_release(request, daemon_bound(kStartCallMax));
   if (!answer) return unanswered(answer.error());
   unanswered_since_.reset();
   return verdict_of(answer->compatibility());
@@ -140,13 +139,13 @@ StartCheck::Verdict StartCheck::ask_daemon(const v1::Manifest* manifest) {
 
 // Tells the daemon which migrations the release has. Without that, its instances close the gate for all of them.
 void StartCheck::record(const v1::Manifest& manifest) {
-  if (client_ == nullptr || recorded_) return;
+  if (recorded_) return;
   v1::CheckReleaseRequest request;
   request.set_target(config_.target);
   request.set_release(config_.release);
   *request.mutable_manifest() = manifest;
   request.set_record(true);
-  recorded_ = client_->check_release(request, daemon_bound(kStartRecordMax)).has_value();
+  recorded_ = client_.check_release(request, daemon_bound(kStartRecordMax)).has_value();
   if (recorded_) unanswered_since_.reset();
 }
 

@@ -17,9 +17,8 @@ namespace syzygy::workflow {
 
 class StartCheck {
  public:
-  // The references must outlive it. `client` is null if the daemon's settings are unusable. `directory` is nullopt for
-  // a release that only the daemon knows.
-  StartCheck(const Context& context, const StartOptions& args, Client* client,
+  // The references must outlive it. `directory` is nullopt for a release that only the daemon knows.
+  StartCheck(const Context& context, const StartOptions& args, Client& client,
              std::optional<std::vector<migration::Migration>> directory);
 
   // Waits for the release's pre-deploy migrations. If it succeeds, the release may start.
@@ -67,7 +66,7 @@ class StartCheck {
   const Context& context_;
   const Config& config_;
   const StartOptions& args_;
-  Client* client_;
+  Client& client_;
   std::optional<ReleaseReader> reader_;
   bool reads_database_;
   bool database_failed_ = false;  // in the last check()

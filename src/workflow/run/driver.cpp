@@ -16,6 +16,7 @@
 #include "db/pacing.h"
 #include "workflow/daemon/calls.h"
 #include "workflow/daemon/convert.h"
+#include "workflow/run/instance_relay.h"
 #include "workflow/run/regional.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
@@ -159,6 +160,7 @@ struct RoundLoop {
   v1::Cause cause = {};  // the last one seen for this round
   std::optional<BootTime> cause_since = {};
   bool gathering = false;
+  bool held_by_instances = false;
   std::optional<Ended> deferred = {};  // set when this voter should leave its migrations to a later run
 
   [[nodiscard]] std::string in_user_terms(const std::string& text) const { return in_region_terms(config, text); }
@@ -171,6 +173,7 @@ struct RoundLoop {
     if (view == nullptr) return;
     const v1::Round* round = find_round(*view, round_id);
     gathering = round != nullptr && round->state() == v1::ROUND_STATE_GATHERING;
+    held_by_instances = gathering && !round->gate().holds().empty();
     if (round == nullptr || round->has_outcome() || round->state() == v1::ROUND_STATE_DISSOLVED ||
         round->state() == v1::ROUND_STATE_EXPIRED)
       return;  // the final line reports the outcome
@@ -495,6 +498,7 @@ Ended drive(Session& session, Runner& runner, const Context& context) {
       loop.gathering = false;
       static_cast<void>(session.leave("a later run applies the migrations", false, std::nullopt));
     }
+    if (!loop.ended && loop.gathering && loop.held_by_instances) runner.relay().follow();
     if (!loop.ended && loop.gathering && runner.withdraws()) {
       loop.gathering = false;
       static_cast<void>(session.leave("a migration of its plan must wait", false, std::nullopt));

@@ -47,6 +47,8 @@ using RunEnd = std::variant<RunReported, RunLeft, RunLost, RunStopped, RunUnaske
 // that it supersedes all of them.
 inline constexpr std::uint64_t kOperatorSequence = std::uint64_t{1} << 40;
 
+class InstanceRelay;  // instance_relay.h
+
 class Runner {
  public:
   virtual ~Runner() = default;
@@ -61,6 +63,7 @@ class Runner {
   // Asked about once a second while the round is gathering. True: leave it, so that this party no longer counts.
   virtual bool withdraws() { return false; }
   virtual RunEnd run(const v1::Round& round, Token token, std::size_t from_step) = 0;
+  virtual InstanceRelay& relay() = 0;
 };
 
 // What this process has done or seen in a round, and the daemon's last view does not show.

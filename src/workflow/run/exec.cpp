@@ -11,6 +11,7 @@
 #include "workflow/pending/migrations.h"
 #include "workflow/run/cancellation.h"
 #include "workflow/run/child.h"
+#include "workflow/run/instance_relay.h"
 #include "workflow/run/rehearsal.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
@@ -25,10 +26,11 @@ constexpr Duration kSessionsMax{5'000};  // how long to wait for a stopped child
 
 class ExecRunner : public Runner {
  public:
-  ExecRunner(const Context& context, const ExecOptions& args, std::unique_ptr<applier::Target> target)
-      : context_(context), args_(args), target_(std::move(target)) {}
+  ExecRunner(const Context& context, const ExecOptions& args, Client& client, std::unique_ptr<applier::Target> target)
+      : context_(context), args_(args), target_(std::move(target)), relay_(context, client, target_.get()) {}
 
   void attach(Session& session) { session_ = &session; }
+  InstanceRelay& relay() override { return relay_; }
 
   Result<Pending> read_pending(ReadCause) override {
     const Config& config = context_.config;
@@ -152,7 +154,7 @@ class ExecRunner : public Runner {
 
   // How the run ends if the release gate does not let the command start.
   std::optional<RunEnd> held_at_gate(const history::RunInfo& info) {
-    GateAnswer answer = ask_gate(context_, *session_, info.round, {});
+    GateAnswer answer = ask_gate(context_, *session_, relay_, info.round, {});
     if (std::holds_alternative<StepAllowed>(answer)) return std::nullopt;
     if (std::holds_alternative<StepInterrupted>(answer)) return not_started(info.token, session_->must_stop());
     if (target_ != nullptr) static_cast<void>(target_->mark_ended(info.token, info.incarnation));
@@ -235,6 +237,7 @@ class ExecRunner : public Runner {
   const Context& context_;
   const ExecOptions& args_;
   std::unique_ptr<applier::Target> target_;
+  InstanceRelay relay_;
   Session* session_ = nullptr;
   std::optional<Error> disqualification_;
 };
@@ -277,7 +280,8 @@ Attempt<std::unique_ptr<applier::Target>> open_exec_target(const Context& contex
 
 Ended run_exec(const Context& context, const ExecOptions& args, const std::shared_ptr<Client>& client,
                std::unique_ptr<applier::Target> target) {
-  ExecRunner runner(context, args, std::move(target));
+  ExecRunner runner(context, args, *client, std::move(target));
+  runner.relay().begin();
   SessionOptions options = session_options(context.config);
   options.again = args.again;
   options.read_pending = [&](ReadCause cause) { return runner.read_pending(cause); };

@@ -6,6 +6,7 @@
 #include "workflow/run/backfill_wait.h"
 #include "workflow/run/driver.h"
 #include "workflow/run/dropped_data.h"
+#include "workflow/run/instance_relay.h"
 #include "workflow/run/native_runner.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/run/regional.h"
@@ -89,7 +90,7 @@ Ended apply_plan(const Context& context, const std::shared_ptr<Client>& client, 
 
 // Applies the migrations that are ready without this run's vote. nullopt if it has applied none, and has not failed.
 std::optional<Ended> apply_ready(const Context& context, const MigrateOptions& args,
-                                 const std::shared_ptr<Client>& client, const v1::Target& target,
+                                 const std::shared_ptr<Client>& client, const v1::Target& target, InstanceRelay& relay,
                                  Migrations& migrations) {
   const auto ready = ready_migrations(context.config, target, migrations.directory());
   if (!ready) return std::nullopt;
@@ -98,7 +99,7 @@ std::optional<Ended> apply_ready(const Context& context, const MigrateOptions& a
     const Config config = config_without_vote(context.config, target, *ready, *last);
     const Context unvoted = context.with(config);
     migrations.stop_after(*last);
-    NativeRunner runner(unvoted, args, std::move(migrations));
+    NativeRunner runner(unvoted, args, relay, std::move(migrations));
     runner.rely_on(*ready->region);
     ended = apply_plan(unvoted, client, runner);
     migrations = std::move(runner.migrations());
@@ -113,13 +114,14 @@ void apply_before_refusal(const Context& context, const MigrateOptions& args, co
                           NativeRunner& runner, Ended& refusal) {
   if (!context.config.post_deploy || refusal.outcome != Outcome::kPlanFailed || runner.needed_first().empty()) return;
   const auto target = read_target(context, *client);
-  const auto applied = target ? apply_ready(context, args, client, *target, runner.migrations()) : std::nullopt;
+  const auto applied =
+      target ? apply_ready(context, args, client, *target, runner.relay(), runner.migrations()) : std::nullopt;
   if (applied) refusal = applied->exit_code == kExitOk ? after_applying(*applied, refusal) : *applied;
 }
 
 Ended coordinate(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                 Migrations& migrations) {
-  NativeRunner runner(context, args, std::move(migrations));
+                 InstanceRelay& relay, Migrations& migrations) {
+  NativeRunner runner(context, args, relay, std::move(migrations));
   Ended ended = apply_plan(context, client, runner);
   apply_before_refusal(context, args, client, runner, ended);
   end_vote_after_refusal(context, *client, runner.migrations(), ended);
@@ -131,7 +133,7 @@ Ended coordinate(const Context& context, const MigrateOptions& args, const std::
 
 // Votes only if the region runs this release, or has deployed it.
 Ended coordinate_rollout(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
-                         Migrations& migrations) {
+                         InstanceRelay& relay, Migrations& migrations) {
   // Scheduled runs with nothing to do must not pile up while the store is down.
   const auto is_worth_waiting = [&] {
     const auto current = migrations.read_plan();
@@ -147,7 +149,7 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
     std::optional<Ended> applied;
     bool has_failed = false;
     const auto apply = [&](const v1::Target& current) -> std::expected<bool, Ended> {
-      auto ended = apply_ready(context, args, client, current, migrations);
+      auto ended = apply_ready(context, args, client, current, relay, migrations);
       if (!ended) return false;
       has_failed = ended->exit_code != kExitOk;
       if (has_failed) return std::unexpected(std::move(*ended));
@@ -160,7 +162,7 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
   }
   Config config = context.config;
   if (!args.unattended_given) config.unattended = rollout->has_reports;
-  return coordinate(context.with(config), args, client, migrations);
+  return coordinate(context.with(config), args, client, relay, migrations);
 }
 
 }  // namespace
@@ -168,8 +170,10 @@ Ended coordinate_rollout(const Context& context, const MigrateOptions& args, con
 Ended run_coordinated(const Context& context, const MigrateOptions& args, const std::shared_ptr<Client>& client,
                       Migrations& migrations) {
   const bool reverts_post_deploy = advise_before_revert(context, migrations);
-  Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, migrations)
-                                    : coordinate(context, args, client, migrations);
+  InstanceRelay relay(context, *client, &migrations.target());
+  relay.begin();
+  Ended ended = args.checks_rollout ? coordinate_rollout(context, args, client, relay, migrations)
+                                    : coordinate(context, args, client, relay, migrations);
   ended.steps = step_reports(migrations.target());
   attend_to_copies(context, migrations, ended, client.get());
   warn_of_hidden_columns(context, migrations, ended);

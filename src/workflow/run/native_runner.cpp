@@ -32,9 +32,11 @@
 
 namespace syzygy::workflow {
 
-NativeRunner::NativeRunner(const Context& context, const MigrateOptions& args, Migrations migrations)
+NativeRunner::NativeRunner(const Context& context, const MigrateOptions& args, InstanceRelay& relay,
+                           Migrations migrations)
     : context_(context),
       args_(args),
+      relay_(relay),
       migrations_(std::move(migrations)),
       veto_(context, args.unused_for),
       activity_(context.config) {}
@@ -240,7 +242,7 @@ RunEnd NativeRunner::run(const v1::Round& round, Token token, std::size_t from_s
     report(plan.steps[index].id.value, index, progress);
   };
   const Cancellation stop(*session_, args_.apply_timeout, fenced_ ? stops_fenced_run : stops_unfenced_run);
-  GatedTarget gated(migrations_.target(), context_, *session_, plan.steps, migrations_.directory());
+  GatedTarget gated(migrations_.target(), context_, *session_, relay_, plan.steps, migrations_.directory());
   VetoedTarget target(gated, veto_);  // the veto may wait for a long time, so the gate is asked after it
   const auto passes_gate = [&](const migration::PlannedStep& step) {
     return gated.allows(request.run.round, step, stop.token());

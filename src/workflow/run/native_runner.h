@@ -23,8 +23,8 @@ namespace syzygy::workflow {
 
 class NativeRunner : public Runner {
  public:
-  // `context` and `args` must outlive it.
-  NativeRunner(const Context& context, const MigrateOptions& args, Migrations migrations);
+  // The references must outlive it.
+  NativeRunner(const Context& context, const MigrateOptions& args, InstanceRelay& relay, Migrations migrations);
 
   [[nodiscard]] const MigrateOptions& args() const { return args_; }
 
@@ -39,6 +39,7 @@ class NativeRunner : public Runner {
   [[nodiscard]] std::optional<Error> disqualification() const override { return disqualification_; }
   bool withdraws() override { return veto_.withdraws() || defers_for_running_release(); }
   RunEnd run(const v1::Round& round, Token token, std::size_t from_step) override;
+  InstanceRelay& relay() override { return relay_; }
 
   // Whether a plan that another party has applied is visible in this process's database.
   Result<Arrival> check_arrival(const v1::Plan& plan);
@@ -81,6 +82,7 @@ class NativeRunner : public Runner {
 
   const Context& context_;
   const MigrateOptions& args_;
+  InstanceRelay& relay_;
   Migrations migrations_;
   UsageVeto veto_;
   ActivityReporter activity_;

@@ -9,6 +9,7 @@
 #include "db/pacing.h"
 #include "migration/plan/backfill_dependents.h"
 #include "workflow/pending/migrations.h"
+#include "workflow/run/instance_relay.h"
 #include "workflow/run/run_end.h"
 
 namespace syzygy::workflow {
@@ -49,14 +50,16 @@ migration::DependencyGraph definitions_of(migration::Dialect dialect,
 
 }  // namespace
 
-GateAnswer ask_gate(const Context& context, Session& session, const RoundId& round, const StepStart& step,
-                    const std::stop_token& stop) {
+GateAnswer ask_gate(const Context& context, Session& session, InstanceRelay& relay, const RoundId& round,
+                    const StepStart& step, const std::stop_token& stop) {
   const Duration wait_max = std::max(context.config.connect_timeout, std::min(time_left(session), kGateWaitMax));
   BootTime give_up = plus(BootClock::now(), wait_max);
   std::string last_line;
   for (Duration attempt = kGateQuiet;; attempt = kGateAttempt) {
     if (stop.stop_requested() || context.stop.signal() != 0) return StepInterrupted{};
-    const auto answer = session.begin_step(step, std::min(give_up, plus(BootClock::now(), attempt)));
+    const auto until = [&] { return std::min(give_up, plus(BootClock::now(), attempt)); };
+    const auto relayed = relay.report({until(), &context.stop});
+    const auto answer = relayed ? session.begin_step(step, until()) : std::unexpected(relayed.error());
     if (answer && answer->verdict() == v1::VERDICT_PROCEED) return StepAllowed{answer->revision()};
     if (answer && answer->verdict() != v1::VERDICT_WAIT) return stopped_by_daemon(session, round, *answer);
     if (answer) {
@@ -66,8 +69,9 @@ GateAnswer ask_gate(const Context& context, Session& session, const RoundId& rou
     } else if (!may_heal(answer.error()) || BootClock::now() >= give_up) {
       return RunUnasked{answer.error()};
     }
-    const std::string line = "waiting to start the next migration: " +
-                             (answer ? escape_controls(answer->notice()) : "the daemon is not responding; retrying");
+    const std::string trouble = relayed ? "the daemon is not responding" : relayed.error().message;
+    const std::string line =
+        "waiting to start the next migration: " + (answer ? escape_controls(answer->notice()) : trouble + "; retrying");
     if (std::exchange(last_line, line) != line) context.reporter.info(line);
     static_cast<void>(db::pause(kGateAskedAgain, context.quit));
   }
@@ -111,7 +115,7 @@ bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) c
 
 bool GatedTarget::allows(const RoundId& round, const migration::PlannedStep& step, const std::stop_token& stop) {
   const auto index = static_cast<std::size_t>(std::ranges::find(plan_, step.step) - plan_.begin());
-  GateAnswer answer = ask_gate(context_, session_, round, start_of(index, step), stop);
+  GateAnswer answer = ask_gate(context_, session_, relay_, round, start_of(index, step), stop);
   if (auto* end = std::get_if<RunEnd>(&answer)) end_ = std::move(*end);
   return std::holds_alternative<StepAllowed>(answer);
 }
@@ -126,7 +130,7 @@ applier::ApplyResult GatedTarget::apply_step(const history::RunInfo& run, const 
   StepAllowed allowed;
   applier::ApplyOptions gated = options;
   gated.may_start = [&] {
-    GateAnswer answer = ask_gate(context_, session_, run.round, start, stop);
+    GateAnswer answer = ask_gate(context_, session_, relay_, run.round, start, stop);
     if (auto* end = std::get_if<RunEnd>(&answer)) end_ = std::move(*end);
     if (const auto* given = std::get_if<StepAllowed>(&answer)) allowed = *given;
     return std::holds_alternative<StepAllowed>(answer);

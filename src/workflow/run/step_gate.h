@@ -23,19 +23,19 @@ struct StepAllowed {
 struct StepInterrupted {};
 using GateAnswer = std::variant<StepAllowed, StepInterrupted, RunEnd>;
 
-// Waits while the daemon is unreachable, or is itself waiting for the sidecars. With a RunEnd, the step has not
-// started.
-GateAnswer ask_gate(const Context& context, Session& session, const RoundId& round, const StepStart& step,
-                    const std::stop_token& stop = {});
+// First reports the instances that only the database shows. Waits while either is unreachable, or the daemon is itself
+// waiting for the sidecars. With a RunEnd, the step has not started.
+GateAnswer ask_gate(const Context& context, Session& session, InstanceRelay& relay, const RoundId& round,
+                    const StepStart& step, const std::stop_token& stop = {});
 
 // A target on which a gated step starts only if the gate allows it, before and after its copies are taken. If the gate
 // closes later, a backfill stops after its current batch, and a transactional step while it waits for its locks. The
 // references must outlive it.
 class GatedTarget final : public applier::StepTarget {
  public:
-  GatedTarget(applier::StepTarget& target, const Context& context, Session& session, std::span<const Step> plan,
-              const std::vector<migration::Migration>& directory)
-      : target_(target), context_(context), session_(session), plan_(plan), directory_(directory) {}
+  GatedTarget(applier::StepTarget& target, const Context& context, Session& session, InstanceRelay& relay,
+              std::span<const Step> plan, const std::vector<migration::Migration>& directory)
+      : target_(target), context_(context), session_(session), relay_(relay), plan_(plan), directory_(directory) {}
 
   applier::ApplyResult apply_step(const history::RunInfo& run, const migration::PlannedStep& step,
                                   const applier::ApplyOptions& options, const applier::OnProgress& progress,
@@ -60,6 +60,7 @@ class GatedTarget final : public applier::StepTarget {
   applier::StepTarget& target_;
   const Context& context_;
   Session& session_;
+  InstanceRelay& relay_;
   const std::span<const Step> plan_;
   const std::vector<migration::Migration>& directory_;
   bool asked_ = false;

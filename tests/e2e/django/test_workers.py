@@ -1,6 +1,7 @@
 """A management command that keeps running reports its release, as the worker of a task queue must. $SYZYGYD and $SYZYGY name the binaries."""
 
 import signal
+import socket
 import sys
 import unittest
 
@@ -115,6 +116,29 @@ class WorkerTest(DeveloperCase):
         self.stop(worker, 0)
         self.ended(self.site, [migrating])
         self.assertEqual(self.site.recorded(), ["0001_initial", "0002_less"])
+
+    def test_a_removal_waits_for_a_worker_that_cannot_reach_the_daemon(self):
+        def holders():
+            return self.site.query("SELECT pid FROM pg_locks WHERE classid = 1937340928 AND database = (SELECT oid FROM pg_database "
+                                   "WHERE datname = current_database())")  # fmt: skip
+
+        self.manage("migrate", "--ignore-gate", "--release", "v1")
+        refusing = self.enterContext(socket.socket())  # bound, but not listening
+        refusing.bind(("127.0.0.1", 0))
+        nowhere = f"http://127.0.0.1:{refusing.getsockname()[1]}"
+        first = self.work(FOR_EVER, SYZYGY_URL=nowhere)
+        ((holder,),) = wait_until("it shows its release", holders)
+        second = self.work(FOR_EVER, SYZYGY_URL=nowhere)
+        self.site.step("0002_less", REMOVE, "0001_initial")
+        migrating = self.site.migrate("eu", "--release", "v2", quorum=0)
+        self.site.waits(migrating, f"database connection {holder} ")
+        first.stop(signal.SIGKILL)
+        ((successor,),) = wait_until("the other process takes over", lambda: [one for one in holders() if one != (holder,)])
+        self.site.waits(migrating, f"database connection {successor} ")
+        self.assertEqual(self.site.recorded(), ["0001_initial"], self.site.said())
+        second.stop(signal.SIGTERM)
+        self.ended(self.site, [migrating])
+        self.assertEqual((self.site.recorded(), self.instances()), (["0001_initial", "0002_less"], []))
 
 
 if __name__ == "__main__":

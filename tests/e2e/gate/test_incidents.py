@@ -12,7 +12,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
-from ..support.daemon import Daemon
+from ..support.daemon import Daemon, post_json
 from ..support.processes import BOUND, wait_until
 from ..support.regions import DROP_FAX, PARCELS, Shop
 from ..support.site import Site
@@ -79,6 +79,15 @@ class Incidents(unittest.TestCase):
         wait_until("it expires", lambda: not self.shop.running())
         self.assertIn("expiry:", self.cli("presence"))
         self.assertNotIn("expiry:", self.cli("presence", "gate", "--expire-after", "0", "--reason", "long partitions"))
+
+    def test_status_names_the_host_and_command_of_a_silent_instance(self):
+        self.begin("--presence-lease", "1s")
+        worker = {"party": "eu", "release": "v1", "instance": "i1", "host": "node-7 (manage.py rqworker)"}
+        post_json(f"{self.daemon.url}/v1/targets/{self.shop.site.target}/presences", worker)
+        for region in ("eu", "us"):
+            self.cli("migrate", "--pre-deploy", region=region)
+            self.cli("migrate", "--post-deploy", "--deployed", region=region)
+        wait_until("it is silent", lambda: "Last heard from: node-7 (manage.py rqworker)." in self.cli("status"))
 
     def test_a_lost_store_is_an_alert_until_an_operator_decides(self):
         def alerts():

@@ -79,6 +79,7 @@ void Clients::claim(Process& process, const RoundId& id) {
 
 void Clients::begin_change(Process& process, const Run& run) {
   if (process.client == Client::kReleased || (run.opaque && run.done > 0)) return schedule_change(process, run);
+  if (relay(false)) world_.count(Count::kRelayedBeforeStep);
   const round::Reply reply = world_.call(
       round::BeginStep{process.next_request(), run.round, process.token, static_cast<std::uint32_t>(run.done)});
   if (reply.verdict == round::Verdict::kWait) {

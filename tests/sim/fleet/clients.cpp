@@ -28,6 +28,7 @@ void Clients::run(Invocation invocation) {
   process.request.incarnation = IncarnationId{world_.fresh_id("p")};
   process.deadline = world_.now() + invocation.timeout;
   process.invocation = std::move(invocation);
+  relay(process.invocation.kind != Invocation::Kind::kPreDeploy);
   active_.push_back(&process);
   join(process);
   if (process.phase == Process::Phase::kExited) return;
@@ -38,6 +39,7 @@ void Clients::run(Invocation invocation) {
 void Clients::renew(Process& process) {
   if (process.phase == Process::Phase::kExited) return;
   world_.call(round::Renew{process.request.incarnation, process.token});
+  if (process.phase == Process::Phase::kWaiting && process.votes()) relay(true);
   world_.after(kRenewEvery, [this, &process] { renew(process); });
 }
 

@@ -46,6 +46,8 @@ class Clients {
 
   // Called when a process learns that it is elected to run these changes.
   std::function<void(const Changes&)> on_elected;
+  // As Instances::relay().
+  std::function<bool(bool ends)> relay;
 
  private:
   struct Process {

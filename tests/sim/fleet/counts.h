@@ -41,6 +41,8 @@ namespace syzygy::fleet {
   X(kStartWarned, "starts warned about the schema") \
   X(kLostNode, "lost nodes") \
   X(kPartition, "partitions") \
+  X(kUnreachable, "instances that never reach the daemon") \
+  X(kRelayedBeforeStep, "of those, first seen just before a step") \
   X(kExpiry, "silent instances expired") \
   X(kRejectedReport, "rejected reports") \
   X(kRegionAdded, "regions added") \

@@ -26,6 +26,7 @@ struct Instance {
   State state = State::kStarting;
   bool has_served = false;
   bool partitioned = false;
+  bool unreachable = false;           // it never reports, but shows its release in the database
   bool backing_off = false;           // it started during an outage, and its sidecar has not retried yet
   std::optional<Instant> contact_at;  // its last report that reached the daemon, accepted or not
   std::optional<Instant> heard_at;    // its last accepted report

@@ -12,6 +12,7 @@ void Incidents::begin() {
   schedule(shape.scale_downs, &Incidents::scale_down);
   schedule(shape.lost_nodes, &Incidents::lost_node);
   schedule(shape.partitions, &Incidents::partition);
+  schedule(shape.unreachable_instances, &Incidents::unreachable_instance);
   schedule(shape.rejects_reports ? 1 : 0, &Incidents::wrong_token);
   schedule(shape.outages, &Incidents::outage);
   schedule(shape.daemon_outages, &Incidents::daemon_outage);
@@ -67,6 +68,11 @@ void Incidents::start_during_run(const Changes& changes) {
   if (changes.empty() || !world_.strikes(world_.shape.start_during_run_rate)) return;
   const Change& change = changes[world_.random.below(changes.size())];
   if (!application.removes_column(change)) return;
+  if (world_.shape.unreachable_instances > 0 && world_.random.chance(500)) {  // before the applier asks for its step
+    return world_.after(1s, [this, release = newest_user_of(change)] {
+      if (const auto region = any_region()) instances_.start_unreachable(*region, release, world_.between(10min, 3h));
+    });
+  }
   world_.after(world_.between(1s, 10min), [this, release = newest_user_of(change)] {
     if (const auto region = any_region()) run_job(*region, release, world_.between(10min, 3h));
   });
@@ -118,6 +124,13 @@ void Incidents::partition(std::size_t region) {
   if (instance == nullptr) return;
   instances_.partition(*instance, world_.between(1h, 24h));
   world_.count(Count::kPartition);
+}
+
+// A worker with an outdated address of the daemon, which the next deployment overlooks.
+void Incidents::unreachable_instance(std::size_t region) {
+  const std::size_t current = pipelines_.release_in(region);
+  const std::size_t release = current > 0 && world_.random.chance(500) ? current - 1 : current;
+  instances_.start_unreachable(region, release, world_.between(2h, 48h));
 }
 
 void Incidents::wrong_token(std::size_t region) {

@@ -35,6 +35,7 @@ class Incidents {
   void scale_down(std::size_t region);
   void lost_node(std::size_t region);
   void partition(std::size_t region);
+  void unreachable_instance(std::size_t region);
   void wrong_token(std::size_t region);
   void outage(std::size_t region);
   void daemon_outage(std::size_t region);

@@ -1,5 +1,6 @@
 #include "tests/sim/fleet/instances.h"
 
+#include "round/relayed.h"
 #include "round/view.h"
 
 namespace syzygy::fleet {
@@ -64,6 +65,35 @@ void Instances::start_during_outage(std::size_t region, std::size_t release, Dur
   world_.after(outage + lifetime, [this, &instance] { stop(instance); });
 }
 
+void Instances::start_unreachable(std::size_t region, std::size_t release, Duration lifetime) {
+  if (!world_.application.has_columns_of(world_.application.release(release))) return;
+  Instance& instance = create({region, release, Instance::Role::kJob});
+  instance.name.insert(0, round::kRelayedPrefix);
+  instance.unreachable = instance.unseen = true;
+  serve(instance);
+  world_.count(Count::kUnreachable);
+  world_.after(lifetime, [this, &instance] { stop(instance); });
+}
+
+bool Instances::relay(bool ends) {
+  bool has_found = false;
+  for (Instance& instance : facts_.instances) {
+    if (!instance.unreachable) continue;
+    round::Attend attend = attend_of(instance);
+    attend.ended = instance.state == Instance::State::kEnded;
+    if (attend.ended && (!ends || world_.record().gate.presences.find(instance.name) == nullptr)) continue;
+    world_.call(attend);
+    if (attend.ended) {
+      instance.end_told_at = world_.now();
+      continue;
+    }
+    has_found = has_found || !instance.heard_at;
+    instance.contact_at = instance.heard_at = world_.now();
+    facts_.has_reported[instance.region] = true;
+  }
+  return has_found;
+}
+
 Instance* Instances::start(const Start& start) {
   if (start.role != Instance::Role::kSecondService && !passes_wait(start)) {
     world_.trace([&] {
@@ -96,6 +126,7 @@ round::Attend Instances::attend_of(const Instance& instance) const {
 }
 
 void Instances::report(Instance& instance, Instance* replaces, const std::vector<Instance*>& batched) {
+  if (instance.unreachable) return;
   const Instant now = world_.now();
   if (rejected_[instance.region]) {
     world_.call(round::RejectedReport{party_of(instance.region)});

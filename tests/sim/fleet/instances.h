@@ -24,6 +24,11 @@ class Instances {
   Instance* start(const Start& start);
   // The daemon has just gone down for `outage`. The instance starts unreported.
   void start_during_outage(std::size_t region, std::size_t release, Duration outage, Duration lifetime);
+  // It never reaches the daemon.
+  void start_unreachable(std::size_t region, std::size_t release, Duration lifetime);
+  // What an applier does about those: it reports the ones that run and, with `ends`, the end of the others. Returns
+  // whether the daemon had not heard of one.
+  bool relay(bool ends);
   void stop(Instance& instance);
   // It ends without a report.
   void lose(Instance& instance);
@@ -36,8 +41,8 @@ class Instances {
   // Those that have not ended.
   std::vector<Instance*> where(const std::function<bool(const Instance&)>& chosen);
   [[nodiscard]] bool is_reporting(const Instance& instance) const {
-    return instance.state != Instance::State::kEnded && !instance.partitioned && !instance.backing_off &&
-           !rejected_[instance.region];
+    return instance.state != Instance::State::kEnded && !instance.partitioned && !instance.unreachable &&
+           !instance.backing_off && !rejected_[instance.region];
   }
   // False also after an outage longer than the lease, until its next report.
   [[nodiscard]] bool is_heard(const Instance& instance) const;

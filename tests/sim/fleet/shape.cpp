@@ -56,6 +56,8 @@ Shape draw_shape(sim::Random& random) {
   shape.slow_step_rate = sometimes(400, 500);
   // Facts::known_end() does not model how an outage postpones expiry.
   if (!shape.reuses_names && shape.expire_after == 0h) shape.daemon_outages = sometimes(500, 4);
+  // Earlier clients do not look for their locks.
+  if (shape.all_clients_current() && !shape.reuses_names) shape.unreachable_instances = sometimes(400, 3);
   return shape;
 }
 

@@ -67,6 +67,7 @@ struct Shape {
   unsigned overrides = 0;
   unsigned reverts = 0;
   unsigned aborts = 0;
+  unsigned unreachable_instances = 0;  // that never reach the daemon
 
   [[nodiscard]] Client client_in(std::size_t region) const {
     return exec ? Client::kExec : released_clients[region] ? Client::kReleased : Client::kCurrent;

@@ -29,6 +29,7 @@ Week simulate_week(std::uint64_t seed, Options options) {
   Operator on_call(world, facts, safety, instances, clients);
   Incidents incidents(world, facts, clients, instances, pipelines, on_call);
   world.before_call = [&] { safety.look_for_election(); };
+  clients.relay = [&](bool ends) { return instances.relay(ends); };
 
   world.trace([&] { return describe(world.shape); });
   incidents.begin();

@@ -1,8 +1,8 @@
 """What every way of running ``migrate`` for a target shares: its options, its executor, and the calls of Django's command."""
 
 from contextlib import contextmanager, suppress
-from functools import partial
-from typing import Any, Callable, Dict, Iterable, Iterator, Mapping, Optional, Sequence, Tuple, Type
+from functools import cached_property, partial
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Type
 
 import django
 from django.apps import apps
@@ -24,16 +24,18 @@ from ..daemon.http_client import Daemon, Message, Trouble
 from ..daemon.manifest import manifest_of
 from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from ..daemon.progress import Progress
+from ..daemon.relay import InstanceRelay, Shown
 from ..daemon.release_check import record_release
 from ..daemon.round_state import Snapshot
 from ..database import mysql
 from ..database.applier_wait import Wait, patience_of
-from ..database.backends import Postgres
+from ..database.backends import Postgres, state_of
 from ..database.concurrent_indexes import with_concurrent_indexes
 from ..database.dropped.problems import NotKept
 from ..database.fence import Busy, Name, NameDiffers, Target, words_of
 from ..database.first_deployment import lacked_by_running
 from ..database.postponed_operations import skipping_finished
+from ..database.release_locks import shown_releases
 from ..database.signal_lock import taking_turns
 from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError
 from ..judging.marked_backfills import refusing_backfills
@@ -64,6 +66,7 @@ if STAGED:
 
 CLIENT_VERSION = f"syzygy-client {__version__}, Django {django.get_version()}"
 CHANGES_MAX = 10  # how often a migrate without a quorum plans again without making progress
+INSUFFICIENT_PRIVILEGE = "42501"
 VOTE_DEFAULT = "7d"
 VOTE_MAX = 365 * 86400.0
 
@@ -187,6 +190,35 @@ class Migrate:
         self.target = Target.of(
             self.connection, rounds.application, self.target_name, self.names, self.blocked, patience_of(rounds, options)
         )
+        self._sees_instances = self.connection.vendor == "postgresql"
+
+    @cached_property
+    def relay(self) -> InstanceRelay:
+        return InstanceRelay(Daemon(self.rounds.link), self.target_name, self._shown_releases, self.say, self.warn)
+
+    def relay_unreported(self) -> None:
+        """Before the run. Best effort: a gated step looks again."""
+        if self._sees_instances and (self.is_round or self.guards_old_code()):
+            with suppress(SyzygyError, DatabaseError, InterfaceError):
+                refuse_copy(self.connection, self.options)
+                self.relay.begin(self.pre_deploy)
+
+    def _shown_releases(self) -> Optional[List[Shown]]:
+        if not self._sees_instances or self.target is None or self.connection.in_atomic_block:
+            return None
+        try:
+            try:
+                return shown_releases(self.connection, self.target_name)
+            except (DatabaseError, InterfaceError):
+                self.target.wake()  # the server may have closed the idle connection
+                return shown_releases(self.connection, self.target_name)
+        except (DatabaseError, InterfaceError) as error:
+            if state_of(error) != INSUFFICIENT_PRIVILEGE:
+                why = f"could not look for unreported instances, so the remaining migrations stay pending: {words_of(error)}"
+                raise RoundEnded(why, round_rules.EXIT_DATABASE) from error
+            self._sees_instances = False
+            self.warn(f"the release gate does not see instances that cannot reach the daemon: {words_of(error)}")
+            return None
 
     def guards_old_code(self) -> bool:
         """Whether the release gate or a quorum, and not the command's place in a pipeline, tells when old code has stopped."""

@@ -15,6 +15,7 @@ from ..daemon.http_client import Daemon, Message
 from ..daemon.plan import DOWN, PRE_DEPLOY, Plan
 from ..daemon.progress import Progress
 from ..daemon.region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
+from ..daemon.relay import InstanceRelay
 from ..daemon.round_state import Claim, Snapshot, compare
 from ..daemon.session import Applied, Elected, GateClosed, Pending, RunRevoked, Session
 from ..database.applier_wait import WaitExpired
@@ -120,7 +121,7 @@ class Round(Migrate):
         """Applies the migrations that need no new vote. Returns whether any are still pending."""
         ready = ready_migrations(view, self.party, {file.id: file.content for file in files_of(self.disk)}, self.rounds.regions)
         if ready and (steps := self._applicable(set(ready.steps))):
-            unvoted = _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps))
+            unvoted = _Unvoted(self.command, self.options, self.rounds, ready._replace(steps=steps), self.relay)
             unvoted.migrate()
             self.has_only_waited = unvoted.has_only_waited
             self.plan()
@@ -164,6 +165,7 @@ class Round(Migrate):
                         **self.regional,
                     },
                     exits_when_pending=bool(self.options.get("exits_when_pending")),
+                    relay=self.relay,
                 )
                 self._take_part(session)
             except Interrupted as stopped:
@@ -427,12 +429,12 @@ class _VoteChanged(Exception):
 class _Unvoted(Round):
     """Applies migrations that are ready, on behalf of the vote that the region already has."""
 
-    def __init__(self, command: BaseCommand, options: Dict[str, Any], rounds: RoundSettings, ready: Ready) -> None:
+    def __init__(self, command: BaseCommand, options: Dict[str, Any], rounds: RoundSettings, ready: Ready, relay: InstanceRelay) -> None:
         changes = {"vote": False, "release": ready.region["voteRelease"], "exits_when_pending": True}
         super().__init__(command, {**options, **changes}, rounds, 1)
         self.executor = limited(self.executor, ready.steps)
         self.regional = {"quorum": ready.quorum}
-        self.vote = ready.region
+        self.vote, self.relay = ready.region, relay
 
     def manifest(self) -> None:
         """These are not the files of the release that it names."""

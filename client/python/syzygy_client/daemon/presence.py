@@ -4,6 +4,8 @@ All processes of one release on one machine or in one container count as one ins
 that each keeps locked, so the kernel knows which are alive, however a process ends. One process reports at a time, and the last one to exit reports
 the shutdown. If it cannot, the next instance to start in the same place does.
 
+Until a daemon accepts the instance, the reporting process shows the release in the database instead.
+
 Reports are sent by a background thread. A failure is logged once and never reaches the application. This module does not import Django;
 :mod:`..serving` starts it.
 """
@@ -22,7 +24,7 @@ import threading
 import time
 import uuid
 from contextlib import contextmanager
-from typing import Any, Callable, Iterator, List, Optional
+from typing import Any, Callable, Iterator, List, Optional, Protocol
 
 from ..errors import SyzygyError
 from ..settings import RoundSettings
@@ -40,6 +42,7 @@ ATTEND_SECONDS = 20.0  # between reports, unless the daemon sets the interval
 ASK_SECONDS = 5.0  # the timeout of a report
 PAUSE_SECONDS = (1.0, 20.0)  # the first and the longest delay between attempts
 REFUSED_SECONDS = 60.0  # the delay after an error that is not transient
+SHOW_SECONDS = (2.0, 4.0)  # between two attempts to show the release; the appliers allow for that (relay.TAKEOVER_SECONDS)
 END_SECONDS = 1.0  # the longest that reporting may delay an exit
 FORK_SECONDS = 0.2  # the longest that it may delay a fork
 DOOR_SECONDS = 5.0  # the timeout for the lock that serialises starting processes
@@ -171,12 +174,28 @@ def _lock(handle: int, shared: bool) -> bool:
     return True
 
 
+class Fallback(Protocol):
+    """Shows the release without the daemon. Its methods raise nothing."""
+
+    def show(self) -> bool:
+        """Returns whether to call it again."""
+
+    def hide(self) -> None: ...
+
+    def forked(self) -> None: ...
+
+
+MakeFallback = Optional[Callable[[RoundSettings], Fallback]]
+
+
 class Presence:
     """The reporting of one process. The private methods run on the reporting thread. `command` is shown beside the host's name."""
 
-    def __init__(self, rounds: RoundSettings, command: str = "") -> None:
+    def __init__(self, rounds: RoundSettings, command: str = "", fallback: MakeFallback = None) -> None:
         self._command = command
         self._rounds, self._targets = rounds, rounds.attended()
+        self._fallback = fallback(rounds) if fallback else None  # None once a daemon has accepted the instance
+        self._report_at = 0.0  # only while the fallback needs earlier turns
         self._place: Optional[Place] = None
         self._instance = ""
         self._daemon: Optional[Daemon] = None
@@ -220,6 +239,8 @@ class Presence:
 
     def after_fork_in_child(self) -> None:
         self._forks, self._thread = False, None
+        if self._fallback is not None:
+            self._fallback.forked()
         if self._daemon is not None:
             self._daemon.close()
         if self._place is not None:
@@ -235,6 +256,8 @@ class Presence:
             return
         self._left = True
         idle = self.pause(END_SECONDS / 2)
+        if idle and self._fallback is not None:
+            self._fallback.hide()
         place = self._place
         others_end_silently = self._forks or _uwsgi_stops()
         if not self._instance or (place is not None and not place.leave(END_SECONDS if others_end_silently else 0.0)):
@@ -272,9 +295,23 @@ class Presence:
             if left > 0:
                 if self._daemon is not None:
                     self._daemon.close()
+                if self._fallback is not None:
+                    self._fallback.hide()
                 return left + random.uniform(0.0, PAUSE_SECONDS[0])
         if place is not None:
             place.promise(ASK_SECONDS * len(self._targets))
+        wait = self._report_at - time.monotonic()
+        if wait <= 0:
+            wait = self._report()
+        if self._fallback is not None and self._fallback.show():
+            self._report_at = time.monotonic() + wait
+            wait = min(wait, random.uniform(*SHOW_SECONDS))  # the promise is short too, so that another process takes over soon
+        if place is not None:
+            place.promise(wait * 1.5)
+        return wait
+
+    def _report(self) -> float:
+        """Returns the seconds until the next report."""
         try:
             wait = self._attend(ASK_SECONDS)  # no jitter: the daemon aligns reports so that it can batch its writes
         except Trouble as trouble:
@@ -291,8 +328,9 @@ class Presence:
             if self._complained:
                 log.info("release %s is being reported to the daemon again", self._rounds.release)
             self._silent_since, self._pause, self._complained = None, PAUSE_SECONDS[0], False
-        if place is not None:
-            place.promise(wait * 1.5)
+            fallback, self._fallback = self._fallback, None
+            if fallback is not None:
+                fallback.hide()
         return wait
 
     def _enter(self) -> None:
@@ -364,10 +402,10 @@ class Presence:
 _presence: Optional[Presence] = None
 
 
-def begin(rounds: Callable[[], Optional[RoundSettings]], command: str = "") -> None:
+def begin(rounds: Callable[[], Optional[RoundSettings]], command: str = "", fallback: MakeFallback = None) -> None:
     """Reports this process and its forked children as an instance of the release, until they exit. A second call has no effect."""
-    if _presence is None and not _left_to_workers(lambda: _begin(rounds, command)):
-        _begin(rounds, command)
+    if _presence is None and not _left_to_workers(lambda: _begin(rounds, command, fallback)):
+        _begin(rounds, command, fallback)
 
 
 def leave() -> None:
@@ -426,13 +464,13 @@ def _left_to_workers(start: Callable[[], None]) -> bool:
     return True
 
 
-def _begin(rounds: Callable[[], Optional[RoundSettings]], command: str) -> None:
+def _begin(rounds: Callable[[], Optional[RoundSettings]], command: str, fallback: MakeFallback) -> None:
     global _presence
     try:
         found = rounds()
         if found is None:
             return
-        _presence = Presence(found, command)
+        _presence = Presence(found, command, fallback)
         if found.unlisted():
             log.warning("%s. This instance is reported anyway", found.unlisted())
     except SyzygyError as error:

@@ -19,6 +19,7 @@ from .http_client import BACKOFF_SECONDS, Daemon, Message, Trouble, printable, s
 from .plan import Plan
 from .progress import Progress
 from .region_vote import why_uncounted
+from .relay import InstanceRelay
 
 REREAD_SECONDS = 30.0  # how often a waiting process checks that its plan is still current
 WATCH_SECONDS = 5.0  # the longest that one request waits for a change
@@ -101,7 +102,9 @@ class Session:
         hurried: Callable[[], bool],
         about: Message,
         exits_when_pending: bool = False,
+        relay: Optional[InstanceRelay] = None,
     ) -> None:
+        self._relay = relay
         self._daemon, self._target, self._party, self._quorum = daemon, target, party, quorum
         self._read_pending, self._changed, self._tell_joined, self._say, self._warn = read_pending, changed, joined, say, warn
         self._interrupt, self._hurried, self._about = interrupt, hurried, about
@@ -176,6 +179,9 @@ class Session:
                 if self._changed():
                     self.leave("the pending migrations have changed")
                     continue
+            gate = (round_rules.find_round(view, self.me.round) or {}).get("gate") or {}
+            if self._relay is not None and self._gathers(view) and gate.get("holds"):
+                self._relay.follow()
             self._watch(view)
 
     def _leave_to_later_run(self, view: Message) -> Optional[Applied]:
@@ -433,10 +439,12 @@ class Session:
 
         Raises :class:`GateClosed`, :class:`RunRevoked`, :class:`~..errors.Refused`, or :class:`~..errors.Unavailable` if no daemon answers."""
         patience = max(self._daemon.settings.connect_timeout, min(self._deadline - now(), REPORT_SECONDS))
-        said = ""
+        said, what = "", "could not ask the release gate, so the remaining migrations stay pending"
         while True:
+            if self._relay is not None:
+                self._relay.report(lambda report: self._deliver("presences", report, what, patience))
             body = {"request": self._request(), "roundId": self.me.running_round, "token": str(self.me.running), "stepIndex": index}
-            answer = self._deliver("begin-step", body, "could not ask the release gate, so the remaining migrations stay pending", patience)
+            answer = self._deliver("begin-step", body, what, patience)
             notice = printable(str(answer.get("notice") or ""))
             if answer.get("verdict") == "VERDICT_PROCEED":
                 return

@@ -53,6 +53,9 @@
     - --start-within={{ include "syzygy.text" $s.sidecar.startWithin }}
   env:
     {{- include "syzygy.env" . | nindent 4 }}
+    {{- if $s.reader.secret }}
+    {{- include "syzygy.databaseEnv" $s.reader | nindent 4 }}
+    {{- end }}
   # Delays the application while an incompatible migration is running.
   startupProbe:
     exec:

@@ -285,6 +285,7 @@ class Command(_Base):
         if isinstance(way, _Alone) and way.needs_gate():
             stages, way = way.stages, Round(self, options, rounds, 1)
             way.stages = stages
+        way.relay_unreported()
         with way.advising(), self._fleet.following() if self._fleet else nullcontext():
             if not (isinstance(way, Round) and options.get("checks_rollout")) or way.may_vote():
                 way.migrate()
