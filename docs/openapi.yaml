@@ -1341,7 +1341,7 @@ components:
           $ref: "#/components/schemas/Compatibility.Kind"
         step:
           type: string
-          description: "with KIND_COMPATIBLE: a step that the release lacks, and that only changed indexes; empty: none"
+          description: "with KIND_COMPATIBLE: a step that the release lacks, and that no statement can notice; empty: none"
         text:
           type: string
           description: "one sentence, for people"
@@ -2176,7 +2176,7 @@ components:
           description: "IDs of the backfills whose result the step depends on; at most 256"
         onlyIndexes:
           type: boolean
-          description: "it only builds, renames or drops indexes that are not unique. Absent: it may break a release"
+          description: "it only validates constraints, or changes indexes that are not unique. Absent: it may break a release"
     BeginStepResponse:
       type: object
       properties:

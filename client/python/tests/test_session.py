@@ -133,7 +133,7 @@ class RecordReleaseTest(unittest.TestCase):
         warning = record_release(link(server.url), "orders", "v1", MANIFEST)
         (asked,) = server.asked
         self.assertEqual(asked.path, "/v1/targets/orders/check-release")
-        self.assertEqual(asked.body, {"release": "v1", "manifest": MANIFEST, "record": True})
+        self.assertEqual(asked.body, {"release": "v1", "manifest": MANIFEST, "record": True, "mayLackIndexes": True})
         return warning
 
     def test_only_an_incompatible_release_is_reported(self):

@@ -41,9 +41,15 @@ class Comparison {
     if (kind < worst_.kind) worst_ = {kind, step, state};
   }
 
+  // Django lists its history without checksums.
+  [[nodiscard]] bool is_unnoticed(const Step& step) const {
+    const auto& marked = record_.annex.index_steps;
+    if (!step.content.empty()) return marked.contains(tag_of(step));
+    return std::ranges::any_of(marked, [&](const auto& entry) { return same_id(step_of_tag(entry.first), step.id); });
+  }
+
   void found_lacking(const Step& step, StepState state = StepState::kApplied) {
-    const bool only_slows = record_.annex.index_steps.contains(tag_of(step));
-    const Kind kind = only_slows ? Kind::kCompatible : Kind::kLacksApplied;
+    const Kind kind = is_unnoticed(step) ? Kind::kCompatible : Kind::kLacksApplied;
     if (kind < worst_.kind || worst_.step.empty()) worst_ = {kind, step.id, state, undeclared_name(step)};
   }
 
@@ -178,7 +184,9 @@ std::string describe(const Compatibility& compatibility, const std::string& subj
     case Kind::kCompatible:
       break;
   }
-  const std::string slow = ", but its queries may be slow: it lacks migration " + step + ", which changes indexes";
+  const std::string slow = ". It lacks migration " + step +
+                           ", which only validates constraints or changes indexes; if that has dropped an index, "
+                           "queries may be slow";
   return subject + " is compatible with the schema" + (step.empty() ? "" : slow);
 }
 

@@ -181,7 +181,7 @@ class GuardedTarget final : public Target {
     }
     const auto confined = may_query ? confinement_.prepare(step) : std::nullopt;
     if (!confined) return unconfined(step, confined.error());
-    if (changes_only_plain_indexes(step)) mark_index_step(session_, run, step.step);
+    if (is_unnoticed(step)) mark_index_step(session_, run, step.step);
     if (counter_) counter_->begin(step, run.empty_database);
     StepRunner runner(services_, {run, *confined ? **confined : step, options, progress, stop});
     ApplyResult result = make_operation(runner)->apply();
@@ -194,9 +194,7 @@ class GuardedTarget final : public Target {
     return result;
   }
 
-  bool changes_only_plain_indexes(const migration::PlannedStep& step) override {
-    return applier::changes_only_plain_indexes(session_, step);
-  }
+  bool is_unnoticed(const migration::PlannedStep& step) override { return applier::is_unnoticed(session_, step); }
 
   Result<void> await_replicas(const OnProgress& progress, std::stop_token stop) override {
     return session_.replicas().await(session_.db(), session_.options(), progress, stop);

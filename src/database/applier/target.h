@@ -263,8 +263,8 @@ class StepTarget {
   virtual SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
                               const OnProgress& progress, std::stop_token stop) = 0;
 
-  // Whether a release that lacks this pending step would only be slower after it (index_steps.h).
-  virtual bool changes_only_plain_indexes(const migration::PlannedStep& /*step*/) { return false; }
+  // Whether a release that lacks this pending step would at most be slower after it (index_steps.h).
+  virtual bool is_unnoticed(const migration::PlannedStep& /*step*/) { return false; }
 };
 
 class Confinement;  // confinement.h

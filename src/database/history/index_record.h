@@ -1,5 +1,5 @@
-// index_record.h - the row of the audit table that marks a step which only changes indexes that are not unique
-// (applier/index_steps.h). Pure.
+// index_record.h - the row of the audit table that marks a step which only validates constraints, or changes
+// indexes that are not unique (applier/index_steps.h). Pure.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@ inline AuditEntry index_entry(const RunInfo& run, const Step& step) {
           .step = step.id,
           .detail = step.content,
           .who = run.who,
-          .reason = "it changes no unique index, so an earlier release can run without it",
+          .reason = "no statement can notice it, so an earlier release can run without it",
           .at = {},
           .token = run.token};
 }

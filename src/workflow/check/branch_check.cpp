@@ -11,6 +11,7 @@
 #include "base/shell.h"
 #include "capture/source_binding.h"
 #include "migration/plan/tool_order.h"
+#include "migration/plan/unnoticed_steps.h"
 #include "migration/rules/drops/drop_rule.h"
 #include "migration/rules/linter/steps_lint.h"
 #include "migration/rules/rules.h"
@@ -284,7 +285,8 @@ bool make_plans(const Config& config, const std::vector<migration::Migration>& m
   check_tool_steps(*after);
   for (const migration::PlannedStep& step : after->steps) {
     verdict.after.push_back(described(step));
-    if (verdict.first_irreversible.empty() && step.step.stage != Stage::kPreDeploy)
+    if (!verdict.first_irreversible.empty() || step.step.stage == Stage::kPreDeploy) continue;
+    if (request.dialect != migration::Dialect::kPostgres || !migration::is_unnoticed(step, migrations))
       verdict.first_irreversible = verdict.after.back().path;
   }
   return true;

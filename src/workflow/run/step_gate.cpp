@@ -104,7 +104,7 @@ std::vector<StepId> GatedTarget::backfills_before(const migration::PlannedStep& 
 }
 
 StepStart GatedTarget::start_of(std::size_t index, const migration::PlannedStep& step) const {
-  return {index, step.backfill.has_value(), backfills_before(step), target_.changes_only_plain_indexes(step)};
+  return {index, step.backfill.has_value(), backfills_before(step), target_.is_unnoticed(step)};
 }
 
 bool GatedTarget::has_closed(const RoundId& round, const StepAllowed& allowed) const {

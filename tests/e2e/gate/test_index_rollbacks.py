@@ -1,14 +1,15 @@
-"""A rollback past a step that only changed indexes warns. One past a unique index, or past anything else, is refused."""
+"""A rollback past a step that only changed indexes or validated a constraint warns. One past a unique index, or past anything else, is refused."""
 
 import unittest
 
 from ..support.regions import ShopTest
 
-SLOW = "its queries may be slow: it lacks migration 0003"
+SLOW = "It lacks migration 0003, which only validates constraints or changes indexes"
 POST_DEPLOY = "-- syzygy:stage post_deploy\n"
 CONCURRENTLY = POST_DEPLOY + "-- syzygy:no-transaction\n"
 INDEXES = (
     "CREATE INDEX parcels_fax ON parcels (fax); CREATE INDEX parcels_spare ON parcels (id); CREATE UNIQUE INDEX parcels_id ON parcels (id);"
+    "ALTER TABLE parcels ADD CONSTRAINT positive CHECK (id > 0) NOT VALID;"
 )
 
 
@@ -50,6 +51,17 @@ class IndexRollbacks(ShopTest):
         self.ship(CONCURRENTLY + "DROP INDEX CONCURRENTLY parcels_fax;")
         self.rollback_ends(0, SLOW)
         self.assertNotIn("slow", self.ends(0, self.shop.run("eu", "new", "run", "--", "true")).err)
+
+    def test_a_validation(self):
+        self.ship(POST_DEPLOY + "ALTER TABLE parcels VALIDATE CONSTRAINT positive;")
+        self.rollback_ends(0, SLOW)
+
+    def test_a_validation_of_a_constraint_that_the_same_step_adds(self):
+        self.ship(
+            POST_DEPLOY
+            + "ALTER TABLE parcels ADD CONSTRAINT small CHECK (id < 9) NOT VALID; ALTER TABLE parcels VALIDATE CONSTRAINT small;"
+        )
+        self.rollback_ends(65, "it lacks post-deploy migration 0003")
 
     def test_a_swap(self):
         self.ship(POST_DEPLOY + "SET lock_timeout = '1s'; DROP INDEX parcels_fax; ALTER INDEX parcels_spare RENAME TO parcels_fax;")

@@ -12,7 +12,7 @@ from ..base.interrupts import Interrupted, Interrupts, unmasked
 from ..daemon import regions, round_rules
 from ..daemon.coded_message import coded
 from ..daemon.http_client import Daemon, Message
-from ..daemon.plan import DOWN, PRE_DEPLOY, Plan
+from ..daemon.plan import DOWN, PRE_DEPLOY, Plan, Step
 from ..daemon.progress import Progress
 from ..daemon.region_vote import Ready, has_same_vote, has_voted, may_be_unseen_rollback, other_releases, ready_migrations
 from ..daemon.relay import InstanceRelay
@@ -26,6 +26,7 @@ from ..settings import BARRIER, RoundSettings
 from .executor import DjangoPlan, Lost, Run, coded_failure, files_of, idle, is_restartable, limited
 from .migrating import CLIENT_VERSION, Migrate, voting
 from .pre_deploy import guessed_steps, pending_stages, refuse_guesses
+from .unnoticed import is_unnoticed
 
 
 class _Unasked(Exception):
@@ -328,7 +329,7 @@ class Round(Migrate):
         run = Run(
             self.database, elected.plan, first, claim, self.who, self.rounds,
             lambda index, step, progress: session.progress(index, len(steps), step, progress), self.warn,
-            self.keeper, self.observer, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index),
+            self.keeper, self.observer, self.pre_deploy or self.guards_old_code(), lambda index: self._begin(session, index, steps[index]),
             self.fleet and self.fleet.step,
         )  # fmt: skip
         self.database.limit_idle(session.lease)
@@ -371,10 +372,11 @@ class Round(Migrate):
                 self._succeeded(session, len(steps))
             self.passed_gate = not self.options.get("vote") and any(step.stage != PRE_DEPLOY for step in steps)
 
-    @staticmethod
-    def _begin(session: Session, index: int) -> None:
+    def _begin(self, session: Session, index: int, step: Step) -> None:
+        migration = self.disk.get(self.names(step.id)[0]) if step.direction != DOWN and step.stage != PRE_DEPLOY else None
+        unnoticed = migration is not None and is_unnoticed(migration, self.connection)
         try:
-            session.begin_step(index)
+            session.begin_step(index, unnoticed)
         except SyzygyError as error:
             raise _Unasked(error) from None
 

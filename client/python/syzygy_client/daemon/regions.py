@@ -102,7 +102,7 @@ def refuse_incompatible(link: Settings, target: str, release: str, manifest: Mes
 
     `hints` gives the lines to append for the migration that is the cause.
     """
-    body = {"release": release, "manifest": manifest}
+    body = {"release": release, "manifest": manifest, "mayLackIndexes": True}
     _, answer = Daemon(link).ask(f"/v1/targets/{segment(target)}/check-release", body)
     found = answer.get("compatibility") or {}
     if found.get("kind") in INCOMPATIBLE:

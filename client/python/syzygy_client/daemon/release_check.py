@@ -12,7 +12,7 @@ INCOMPATIBLE = ("KIND_CHECKSUM_DIFFERS", "KIND_LACKS_APPLIED")
 
 def record_release(link: Settings, target: str, release: str, manifest: Message) -> str:
     """Asks each daemon once. Returns a warning, or "" if there is none; a daemon that cannot be used raises nothing."""
-    body = {"release": release, "manifest": manifest, "record": True}
+    body = {"release": release, "manifest": manifest, "record": True, "mayLackIndexes": True}
     try:
         _, answer = Daemon(link).ask(f"/v1/targets/{segment(target)}/check-release", body, patience=PATIENCE_SECONDS)
     except (Trouble, SyzygyError) as error:

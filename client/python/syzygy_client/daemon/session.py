@@ -434,8 +434,8 @@ class Session:
             self.me.running = 0
             return None
 
-    def begin_step(self, index: int) -> None:
-        """Returns once the release gate lets this step start. Call it outside any transaction.
+    def begin_step(self, index: int, is_unnoticed: bool = False) -> None:
+        """Returns once the release gate lets this step start. Call it outside any transaction. `is_unnoticed`: a release may lack it.
 
         Raises :class:`GateClosed`, :class:`RunRevoked`, :class:`~..errors.Refused`, or :class:`~..errors.Unavailable` if no daemon answers."""
         patience = max(self._daemon.settings.connect_timeout, min(self._deadline - now(), REPORT_SECONDS))
@@ -443,7 +443,13 @@ class Session:
         while True:
             if self._relay is not None:
                 self._relay.report(lambda report: self._deliver("presences", report, what, patience))
-            body = {"request": self._request(), "roundId": self.me.running_round, "token": str(self.me.running), "stepIndex": index}
+            body: Message = {
+                "request": self._request(),
+                "roundId": self.me.running_round,
+                "token": str(self.me.running),
+                "stepIndex": index,
+            }
+            body.update({"onlyIndexes": True} if is_unnoticed else {})
             answer = self._deliver("begin-step", body, what, patience)
             notice = printable(str(answer.get("notice") or ""))
             if answer.get("verdict") == "VERDICT_PROCEED":
