@@ -139,6 +139,7 @@ spec:
             - syzygy
             - wait
             - --pre-deploy
+            - --allow-incompatible
             - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
           image: "registry.example.com/syzygy:0.8.0"
@@ -271,6 +272,11 @@ spec:
               value: /run/secrets/syzygy/ca.crt
             - name: SYZYGY_TOKEN_FILE
               value: /run/secrets/syzygy/token
+            - name: SYZYGY_DATABASE
+              valueFrom:
+                secretKeyRef:
+                  name: orders-reader
+                  key: url
           # Delays the application while an incompatible migration is running.
           startupProbe:
             exec:
@@ -336,7 +342,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # Jobs are immutable, so each release needs a new name.
-  name: orders-migrate-7bebde3318
+  name: orders-migrate-5072205f7b
   labels:
     app.kubernetes.io/name: syzygy-migrate
     app.kubernetes.io/instance: "orders"

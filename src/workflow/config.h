@@ -132,6 +132,8 @@ struct MigrateOptions {
   Duration unused_for{0};             // 0: no check
   bool checks_pending = false;        // fail if a pre-deploy migration is still pending afterwards
   bool checks_compatibility = false;  // fail if can-deploy would
+  bool refuses_rollback = false;      // fail if the release is known to be incompatible with the schema
+  bool allow_incompatible = false;    // only warn of that
   bool checks_rollout = false;        // vote only for a release that the region runs or has deployed
   bool unattended_given = false;      // --unattended is set to true or false, and so is not implied
 };
@@ -155,8 +157,9 @@ struct StartOptions {
 
 struct WaitOptions {
   std::string plan_hash;
-  std::string on_failure = "wait";  // or "fail"
-  bool fail_on_incompatible = false;
+  std::string on_failure = "wait";    // or "fail"
+  bool fail_on_incompatible = false;  // also if that cannot be checked
+  bool allow_incompatible = false;
 };
 
 struct WorkerOptions {

@@ -68,6 +68,7 @@ std::string resolve_pre_deploy(const Flags& flags, const Settings& s, MigrateArg
   if (!s.revert_to.empty() || (!s.to.empty() && !limited)) return {};
   args.checks_pending = limited;
   args.checks_compatibility = !s.regions.empty();
+  args.refuses_rollback = true;
   return {};
 }
 

@@ -30,6 +30,8 @@ void declare_migrate(CLI::App& app, Commands& commands, Settings& s) {
                "With --post-deploy: this pipeline has deployed the release, so vote even if no instance is running. "
                "From then on, only such a run votes in this region. Never pass it to a scheduled run. Not allowed in "
                "syzygy.toml");
+    flags->yes("--allow-incompatible", args.allow_incompatible,
+               "With --pre-deploy: only warn if the release is incompatible with the schema, as after a drop");
     flags->duration("--unused-for", args.unused_for,
                     "Hold a drop or rename until pg_stat_statements has shown no use of the object for this long, on "
                     "the primary and every --replica. The wait counts towards --timeout [0: no check]");
@@ -164,7 +166,9 @@ void declare_wait(CLI::App& app, Commands& commands, Settings& s) {
   const Flags::Group compatibility(*flags, "Compatibility");
   flags->text("--release", s.release, "The image's release; the daemon records the migrations in --dir as its set");
   flags->yes("--fail-on-incompatible", args.fail_on_incompatible,
-             "Exit 65 instead of warning if --dir lacks a post-deploy migration that is applied");
+             "Also fail if the image cannot be checked against the schema");
+  flags->yes("--allow-incompatible", args.allow_incompatible,
+             "Warn instead of exiting 65 if --dir lacks a post-deploy migration that is applied");
   sub->footer(R"(Examples:
   syzygy wait --target orders --dir /migrations --pre-deploy           # in an init container; needs no database privileges
   syzygy wait ... --database postgresql://reader@db/orders             # also works while the daemon is down

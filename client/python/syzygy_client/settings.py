@@ -299,6 +299,11 @@ def keeps_session(options: Mapping[str, object], environ: Mapping[str, str]) -> 
     return _Source(ROUNDS, options, environ).flag("keeps_session")
 
 
+def allows_incompatible(environ: Mapping[str, str]) -> bool:
+    """Only from the environment, because it is meant for one deployment."""
+    return environ.get("SYZYGY_ALLOW_INCOMPATIBLE", "").strip().lower() in ("true", "1", "yes", "on")
+
+
 def lock_patience(options: Mapping[str, object], environ: Mapping[str, str]) -> float:
     """From the setting ``SYZYGY``. The keeping triggers also need it in a project without a target."""
     return _Source(ROUNDS, options, environ).duration("lock_patience", RoundSettings.lock_patience)

@@ -12,6 +12,9 @@
 
 namespace syzygy::workflow {
 
+inline constexpr const char* kAllowIncompatibleAdvice =
+    "\nTo continue anyway, pass --allow-incompatible, or set SYZYGY_ALLOW_INCOMPATIBLE=true.";
+
 // A database's history, as it bears on one release. The daemon is asked about it, and never stores it.
 struct ComparedHistory {
   v1::AppliedSteps applied;  // a repeatable text is post-deploy only if the release predates it (missed_texts.h)

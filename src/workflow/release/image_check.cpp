@@ -24,8 +24,8 @@ Result<v1::CheckReleaseResponse> ask_about_image(const Context& context, Client&
 
 Attempt<void> report_image(const Context& context, const WaitOptions& args, const v1::Compatibility& answer) {
   const bool lacks = answer.kind() == v1::Compatibility::KIND_LACKS_APPLIED;
-  if (answer.kind() == v1::Compatibility::KIND_CHECKSUM_DIFFERS || (lacks && args.fail_on_incompatible)) {
-    return exit_with(kExitPlan, compatibility_text(context.config, answer));
+  if (answer.kind() == v1::Compatibility::KIND_CHECKSUM_DIFFERS || (lacks && !args.allow_incompatible)) {
+    return exit_with(kExitPlan, compatibility_text(context.config, answer) + (lacks ? kAllowIncompatibleAdvice : ""));
   }
   if (lacks || may_be_slow(answer)) context.reporter.warn(compatibility_text(context.config, answer));
   if (exit_code(answer) == kExitGate) return skip_image_check(args, escape_controls(answer.text()) + kCheckDirectly);

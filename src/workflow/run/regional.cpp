@@ -61,7 +61,10 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOp
                                          Migrations& migrations) {
   const Config& config = context.config;
   const auto found = ReleaseReader(context, migrations.directory()).read_database();
-  if (!found || found->plan_error) return plan_failure(found ? *found->plan_error : found.error());
+  if (!found || found->plan_error) {
+    if (!args.checks_pending && !args.checks_compatibility) return std::nullopt;
+    return plan_failure(found ? *found->plan_error : found.error());
+  }
   if (args.checks_pending && !found->pending.empty()) {
     return Ended{kExitPlan, Outcome::kNotDeployable,
                  pending_count_text(found->pending) + ", because syzygy.toml sets to = \"" +
@@ -71,13 +74,17 @@ std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOp
   const v1::AppliedSteps& applied = found->compared->applied;
   const auto at_daemon = compatibility_at_daemon(context, client, *found->manifest, applied, config.release);
   record_excused(context, migrations.target(), *found, at_daemon);
-  if (!args.checks_compatibility) return std::nullopt;
-  const v1::Compatibility answer =
-      with_index_step(at_daemon ? *at_daemon : compatibility_of(*found->manifest, applied, config.release),
-                      *found->compared, config.release);
-  if (may_be_slow(answer)) context.reporter.warn(compatibility_text(config, answer));
-  if (exit_code(answer) == kExitOk) return std::nullopt;
-  return Ended{exit_code(answer), Outcome::kNotDeployable, compatibility_text(config, answer)};
+  if (!args.refuses_rollback) return std::nullopt;
+  const v1::Compatibility answer = with_index_step(
+      at_daemon ? *at_daemon : compatibility_as_recorded(*found->manifest, *found->compared, config.release),
+      *found->compared, config.release);
+  const std::string text = compatibility_text(config, answer);
+  const bool lacks = answer.kind() == v1::Compatibility::KIND_LACKS_APPLIED;
+  if (lacks && !args.allow_incompatible)
+    return Ended{kExitPlan, Outcome::kNotDeployable, text + kAllowIncompatibleAdvice};
+  if (lacks || may_be_slow(answer)) context.reporter.warn(text);
+  if (lacks || exit_code(answer) == kExitOk || !args.checks_compatibility) return std::nullopt;
+  return Ended{exit_code(answer), Outcome::kNotDeployable, text};
 }
 
 Ended ended_by_daemon(const Context& context, const Error& error) {
@@ -162,9 +169,9 @@ void check_deployable(const Context& context, const MigrateOptions& args, Client
   const Config& config = context.config;
   const bool checks = args.checks_pending || args.checks_compatibility;
   const bool deploys_release = !config.release.empty() && !config.post_deploy && config.revert_to.empty();
-  if (!checks && !(deploys_release && runner.may_be_rollback())) return;
+  if (!checks && !((deploys_release || args.refuses_rollback) && runner.may_be_rollback())) return;
   const auto obstacle = deployment_obstacle(context, args, client, runner.migrations());
-  if (!obstacle || !checks) return;
+  if (!obstacle) return;
   if (ended.steps_done > 0) context.reporter.info(ended.message);
   ended.exit_code = context.stop.signal() != 0 ? kExitSignalBase + context.stop.signal() : obstacle->exit_code;
   ended.outcome = obstacle->outcome;

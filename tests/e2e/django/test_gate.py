@@ -91,6 +91,38 @@ class GateTest(unittest.TestCase):
         found = post_json(f"{self.daemon.url}/v1/targets/{self.shop.target}/check-release", {"release": release})["compatibility"]
         return found["kind"], found.get("step", "")
 
+    def test_a_rollback_past_a_removal_is_refused_unless_it_is_allowed(self) -> None:
+        v1, v2 = map(self.image, (V1, V2))
+        self.deploy(v1, "v1", EU, "--pre-deploy")
+        self.deploy(v2, "v2", EU)
+        for flags, quorum in ((["--pre-deploy"], 3), (["--pre-deploy"], 0), (["--pre-deploy", "--wait"], 0)):
+            with self.subTest(flags=flags, quorum=quorum):
+                self.assertIn("lacks post-deploy migration shop.0003_less", self.deploy(v1, "v1", EU, *flags, quorum=quorum, code=65))
+                self.deploy(v1, "v1", EU, *flags, "--allow-incompatible", quorum=quorum)
+
+    def test_a_rollback_passes_validations_and_plain_indexes_but_not_a_unique_one(self) -> None:
+        def sql(text: str) -> str:
+            return f"migrations.RunSQL({text!r})"
+
+        base = {
+            **V1,
+            "0003_keys": sql(
+                "CREATE UNIQUE INDEX one ON shop_order (id); ALTER TABLE shop_order ADD CONSTRAINT positive CHECK (id > 0) NOT VALID"
+            ),
+            "0004_index": 'migrations.AddIndex("Order", models.Index(fields=["note"], name="by_note"))',
+        }
+        harmless = {
+            **base,
+            "0005_valid": sql("ALTER TABLE shop_order VALIDATE CONSTRAINT positive"),
+            "0006_no_index": 'migrations.RemoveIndex("Order", "by_note")',
+        }
+        v1, v2, v3 = map(self.image, (base, harmless, {**harmless, "0007_no_key": sql("DROP INDEX one")}))
+        self.deploy(v1, "v1", EU, "--ignore-gate")
+        self.deploy(v2, "v2", EU)
+        self.assertIn("only validates constraints or changes indexes", self.deploy(v1, "v1", EU, "--pre-deploy"))
+        self.deploy(v3, "v3", EU)
+        self.assertIn("shop.0007_no_key", self.deploy(v1, "v1", EU, "--pre-deploy", code=65))
+
     def test_one_region_is_a_release_ahead(self) -> None:
         v1, v2, v3 = map(self.image, (V1, V2, V3))
         self.deploy(v1, "v1", EU, "--pre-deploy")
@@ -144,7 +176,7 @@ class GateTest(unittest.TestCase):
         for release in ("v2", "v3"):
             self.assertEqual(self.compatibility(release), ("KIND_COMPATIBLE", ""), release)
         self.assertEqual(self.compatibility("v1"), ("KIND_LACKS_APPLIED", "shop.0003_less"))
-        self.assertRegex(self.deploy(v1, "v1", EU, "--pre-deploy", "--wait"), r"warning: .*v1.*shop\.0003_less")
+        self.assertRegex(self.deploy(v1, "v1", EU, "--pre-deploy", "--wait", code=65), r"do not deploy: .*v1.*shop\.0003_less")
 
     def test_an_init_container_records_its_release_and_needs_no_daemon(self) -> None:
         self.migrate(0, "--pre-deploy", "--release", "v1")

@@ -117,7 +117,7 @@ class TakeBackTest(DeveloperCase):
         self.change(Order=[])
         self.manage("migrate")
         said = self.manage("migrate", "--pre-deploy", "--wait", release="earlier", SYZYGY_URL=f"http://127.0.0.1:{free_port()}")
-        self.assertIn("could not report the migrations", said)
+        self.assertIn("could not check that this release can run", said)
 
     def migrate_until_killed(self):
         kill = "post_migrate.connect(lambda **_: os._exit(9), weak=False); call_command('migrate')"

@@ -63,7 +63,8 @@ class WaitTest(CliTest):
         self.assertEqual(site.alone().code, 0)
         os.remove(os.path.join(site.dir, "0003_drop.sql"))
         for more in ([], ["--database", site.database]):
-            ended = syzygy(*wait(site, *more))
+            self.assertEqual(syzygy(*wait(site, *more)).code, 65)
+            ended = syzygy(*wait(site, *more, "--allow-incompatible"))
             self.assertEqual(ended.code, 0, ended.err)
             self.assertIn("newer than this image: it has 0003", ended.err)
 

@@ -428,8 +428,8 @@ class Compatibility(GateTest):
 
         self.exits(0, app.vote("eu", "next"))
         for source in sources:
-            self.assertRegex(self.exits(0, app.wait("v1", *source)).err, "warning: .*0003")
-            self.exits(65, app.wait("v1", "--fail-on-incompatible", *source))
+            self.assertRegex(self.exits(0, app.wait("v1", "--allow-incompatible", *source)).err, "warning: .*0003")
+            self.exits(65, app.wait("v1", *source))
             self.assertEqual(self.can_deploy(65, *app.directory("v1"), *source), ("KIND_LACKS_APPLIED", "0003"))
         self.can_deploy(65, "--release", "v1", env={"SYZYGY_DIR": app.site.path("next")})
         self.can_deploy(0, *app.directory("next"), env={"SYZYGY_RELEASE": "v1"})

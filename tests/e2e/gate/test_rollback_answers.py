@@ -37,16 +37,31 @@ class RollbackAnswers(unittest.TestCase):
             self.migrate(release)
         self.project.declare(self.v1)
         self.assertIn(f"presence compatible {twin.name} ", self.project.run(twin, CAN_DEPLOY, code=65).out)
-        for release in (self.v1, self.v1, twin):
-            self.migrate(release, "--pre-deploy")
+        for release, code in ((self.v1, 0), (self.v1, 0), (twin, 65)):
+            self.migrate(release, "--pre-deploy", code)
         self.assertEqual(self.project.run(self.v1, "history").out.count(" compatible "), 1)
         self.cut_off(self.v1, RUN)
         self.cut_off(self.v1, f"{WAIT} --fail-on-incompatible")
         self.cut_off(twin, RUN, 65)
         self.project.declare(self.v1, "--end")
         self.project.run(self.v1, RUN, code=65, SYZYGY_START_WITHIN="30s")
-        self.migrate(self.v1, "--pre-deploy")
+        self.migrate(self.v1, "--pre-deploy", 65)
         self.cut_off(self.v1, RUN, 65)
+
+    def test_a_quorum_and_wait_refuse_a_rollback_past_a_drop_unless_it_is_allowed(self) -> None:
+        v2 = self.project.release()
+        self.write(v2, "V2__drop.sql", "DROP TABLE t1;")
+        for release in (self.v1, v2):
+            self.migrate(release)
+        for command in ("migrate --quorum 1 --pre-deploy", "migrate --quorum 3 --pre-deploy --release ''", WAIT, f"{WAIT} --database ''"):
+            with self.subTest(command):
+                self.assertIn("--allow-incompatible", self.project.run(self.v1, command, code=65).err)
+                self.assertIn("it lacks post-deploy migration 2", self.project.run(self.v1, f"{command} --allow-incompatible").err)
+                self.project.run(v2, command)
+        self.project.declare(self.v1)
+        self.migrate(self.v1, "--pre-deploy")
+        self.project.run(self.v1, WAIT)
+        self.cut_off(self.v1, "migrate --quorum 1 --pre-deploy", SYZYGY_CONNECT_TIMEOUT="200ms")
 
     def test_a_release_that_was_declared_before_the_text_restarts_even_after_the_store_is_lost(self) -> None:
         v2 = self.project.release(fees=LATE)

@@ -1,5 +1,6 @@
 """What every way of running ``migrate`` for a target shares: its options, its executor, and the calls of Django's command."""
 
+import os
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Type
@@ -18,14 +19,14 @@ from .. import __version__
 from ..analysis.forecast import uses_transaction
 from ..analysis.stage import config as stage_config
 from ..base.patching import replaced
-from ..daemon import regions, round_rules
+from ..daemon import round_rules
 from ..daemon.deployment_end import Terms, why_unfinished
 from ..daemon.http_client import Daemon, Message, Trouble
 from ..daemon.manifest import manifest_of
 from ..daemon.plan import POST_DEPLOY, PRE_DEPLOY, UNKNOWN, Plan, Step
 from ..daemon.progress import Progress
 from ..daemon.relay import InstanceRelay, Shown
-from ..daemon.release_check import record_release
+from ..daemon.release_check import check_release, record_release
 from ..daemon.round_state import Snapshot
 from ..database import mysql
 from ..database.applier_wait import Wait, patience_of
@@ -40,7 +41,7 @@ from ..database.signal_lock import taking_turns
 from ..errors import ConfigurationError, Refused, RoundEnded, SyzygyError
 from ..judging.marked_backfills import refusing_backfills
 from ..operations import CreateIfMissing
-from ..settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, duration_of, load_rounds
+from ..settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, allows_incompatible, duration_of, load_rounds
 from . import recovery
 from .data_loss_guard import protecting_rows
 from .dropped_keeper import Keeper
@@ -347,7 +348,11 @@ class Migrate:
 
     def manifest(self) -> Optional[Message]:
         """After :meth:`plan`. A revert has none: it names the release to return to, but runs from the files of a later one."""
-        if not self.forward or not (self.release or self.options.get("vote") or self.options.get("checks_release")):
+        is_wanted = self.release or self.options.get("vote") or self.options.get("checks_release")
+        return self._manifest() if is_wanted else None
+
+    def _manifest(self) -> Optional[Message]:
+        if not self.forward:
             return None
         planned = {str(migration) for migration, _ in self.planned}
         stages = pending_stages(self.connection, self.loader) if STAGED or self.pre_deploy or stage_config.enabled() else {}
@@ -359,13 +364,23 @@ class Migrate:
         if manifest is not None and (warning := record_release(self.rounds.link, self.target_name, self.release, manifest)):
             self.warn(warning)
 
-    def refuse_incompatible(self) -> None:
-        manifest = self.manifest() if self.loader is not None else None
+    def refuse_incompatible(self, record: bool = False) -> None:
+        """Raises RoundEnded if the release is known to be broken by the schema. With `record`, the daemon also learns its migrations."""
+        manifest = self._manifest() if self.loader is not None else None
+        if manifest is None:
+            return
         try:
-            if manifest is not None:
-                regions.refuse_incompatible(self.rounds.link, self.target_name, self.release, manifest, self._hints_for_lacking)
-        except (Trouble, Refused) as error:
-            self.warn(f"could not check that this release can run on the schema: {error}")
+            objection = check_release(self.rounds.link, self.target_name, self.release, manifest, record)
+        except (Trouble, SyzygyError) as error:
+            return self.warn(f"could not check that this release can run on the schema: {error}")
+        if objection.is_incompatible and not (self.options.get("allow_incompatible") or allows_incompatible(os.environ)):
+            raise RoundEnded(
+                f"do not deploy: {objection.text}. Deploy a release that contains {objection.step}{self._hints_for_lacking(objection.step)}\n"
+                "hint: To continue anyway, pass --allow-incompatible, or set SYZYGY_ALLOW_INCOMPATIBLE=true.",
+                round_rules.EXIT_PLAN,
+            )
+        if objection.text:
+            self.warn(objection.text)
 
     def _hints_for_lacking(self, step: str) -> str:
         of_tenants: str = self.fleet.hint_for_lacking(self.loader, step) if self.fleet else ""

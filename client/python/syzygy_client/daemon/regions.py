@@ -5,12 +5,10 @@ import socket
 import time
 from typing import Any, Callable, Dict, Mapping, Optional, Tuple
 
-from ..errors import ConfigurationError, Refused, RoundEnded
+from ..errors import ConfigurationError, Refused
 from ..settings import RoundSettings, Settings
-from . import round_rules
-from .http_client import Daemon, Message, printable, segment
+from .http_client import Daemon, Message, segment
 from .region_vote import Rollout, rollout_of
-from .release_check import INCOMPATIBLE
 
 ROLLOUT_POLL_SECONDS = 1.0
 
@@ -95,19 +93,3 @@ def _insist(link: Settings, path: str, body: Optional[Message], what: str, store
     daemon = Daemon(link)
     until = (daemon.clock() + link.connect_timeout, link.connect_timeout)
     return daemon.insist(path, body, what, lambda: until, store_timeout)
-
-
-def refuse_incompatible(link: Settings, target: str, release: str, manifest: Message, hints: Callable[[str], str] = lambda _: "") -> None:
-    """Raises RoundEnded if the release cannot run on the schema, and Trouble or SyzygyError if the daemon cannot tell.
-
-    `hints` gives the lines to append for the migration that is the cause.
-    """
-    body = {"release": release, "manifest": manifest, "mayLackIndexes": True}
-    _, answer = Daemon(link).ask(f"/v1/targets/{segment(target)}/check-release", body)
-    found = answer.get("compatibility") or {}
-    if found.get("kind") in INCOMPATIBLE:
-        step = printable(str(found.get("step", "")))
-        raise RoundEnded(
-            f"do not deploy: {printable(str(found.get('text', '')))}. Deploy a release that contains {step}{hints(step)}",
-            round_rules.EXIT_PLAN,
-        )

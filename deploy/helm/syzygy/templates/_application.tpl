@@ -9,6 +9,8 @@
     - syzygy
     - wait
     - --pre-deploy
+    {{- /* The next container decides, because a drop that has not begun can still stop for a reported pod. */}}
+    - --allow-incompatible
     {{- include "syzygy.readerFlags" . | nindent 4 }}
   {{- include "syzygy.reader" . | nindent 2 }}
 # Fails if the release is known to be incompatible with the schema, so that its rollout stalls and the working pods stay.

@@ -120,6 +120,11 @@ class Command(_Base):
             "--ignore-gate", action="store_true", help="Without a quorum: apply post-deploy migrations without asking the release gate."
         )
         parser.add_argument(
+            "--allow-incompatible",
+            action="store_true",
+            help="With --pre-deploy or --wait: only warn if the release lacks a post-deploy migration that is applied.",
+        )
+        parser.add_argument(
             "--wait",
             action="store_true",
             help="Apply nothing; wait until another process has applied these migrations, for at most --quorum-timeout. Needs no daemon.",
@@ -290,7 +295,7 @@ class Command(_Base):
             if not (isinstance(way, Round) and options.get("checks_rollout")) or way.may_vote():
                 way.migrate()
         way.keeper.advise_after_revert()
-        if options.get("checks_release"):
+        if options.get("checks_release") or (way.pre_deploy and way.guards_old_code() and not options.get("fake")):
             way.refuse_incompatible()
         if not way.has_only_waited and _has_kept_to_drop(options):
             way.drop_kept()
@@ -359,7 +364,8 @@ class _Waiter(Migrate):
                                 round_rules.EXIT_NO_QUORUM,
                             )
                         time.sleep(WAIT_POLL_SECONDS)
-                self.record_release(self.manifest())
+                if self.release:
+                    self.refuse_incompatible(record=True)
         except Interrupted as stopped:
             sys.exit(128 + stopped.signal)
         self.say("no migration is pending")
