@@ -1774,7 +1774,7 @@ components:
         gateOverride:
           $ref: "#/components/schemas/Waiver"
         paused:
-          description: "present while post-deploy migrations are paused; it has steps if their revert caused the pause"
+          description: "present while post-deploy migrations are paused; it has steps if their revert caused the pause, and the one step '*' if a lost store did"
           allOf:
             - $ref: "#/components/schemas/Waiver"
         compatible:

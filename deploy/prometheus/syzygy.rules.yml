@@ -43,7 +43,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the store of syzygyd was lost or restored, so a pause of {{ $labels.target }} may be gone"
-          runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target {{ $labels.target }} --reason "store lost" now. Otherwise use --resume, which also ends this alert.'
+          runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target {{ $labels.target }} --reason "store lost" now. Otherwise use --resume, which ends this alert and lets drops run on votes again.'
       - alert: SyzygyActionRequired
         expr: max by (target) (syzygy_target_action_required) > 0
         for: 5m

@@ -349,5 +349,5 @@ tests:
           - exp_labels: {severity: page, target: orders}
             exp_annotations:
               summary: "the store of syzygyd was lost or restored, so a pause of orders may be gone"
-              runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target orders --reason "store lost" now. Otherwise use --resume, which also ends this alert.'
+              runbook: 'If it was paused, or a migration was reverted, run syzygy presence gate --pause --target orders --reason "store lost" now. Otherwise use --resume, which ends this alert and lets drops run on votes again.'
       - {eval_time: 3m, alertname: SyzygyStoreLost, exp_alerts: []}

@@ -242,9 +242,14 @@ void Oracle::look_back(const Command& command) {
       lost = lost || (beyond != 0 && beyond <= (1U << 20) - (1U << 16));
     }
     if (!lost && rests && looked->token > token_ && looked->token.value < kImplausible) {
+      const std::uint64_t beyond = (looked->token.value - token_.value) & ((1U << 20) - 1);
+      if (beyond != 0 && beyond <= (1U << 20) - (1U << 16)) pause_for_loss();
       see_token(Token{looked->token.value + 1'024});
       if (join != nullptr && !join->release.empty()) unsure_until_ = now_ + rules_.presence_lease;
     }
+    // "... or whose earlier record a daemon remembers."
+    const bool is_of_another_life = reminded && reminded->epoch != epoch_ && !lives_.contains(reminded->epoch);
+    if (!lost && is_of_another_life) pause_for_loss();
     if (lost) {
       const bool more_of_this_life = std::holds_alternative<Remind>(command) && (*memory)->epoch == epoch_;
       begin_again();
@@ -285,7 +290,13 @@ void Oracle::see_row(Token row, Token known) {
   if (!quiet_since_ && beyond != 0 && beyond <= (1U << 20) - (1U << 16)) begin_again();
 }
 
+// "The same commit pauses the target, unless it is paused."
+void Oracle::pause_for_loss() {
+  if (!paused_) paused_ = paused_by_loss_ = true;
+}
+
 void Oracle::begin_again() {
+  pause_for_loss();
   quiet_since_ = now_;
   for (Game& game : games_) {  // "votes of an old copy are over"
     for (Seat& seat : game.seats) {

@@ -189,6 +189,7 @@ class Oracle {
   void see_token(Token token);
   void look_back(const Command& command);
   void begin_again();
+  void pause_for_loss();
   void suppose_a_run(Game& game);
   void bring_back(const RememberedRound& seen);
   void see_row(Token row, Token known);
@@ -368,6 +369,7 @@ class Oracle {
   Instant unsure_until_;
   bool paused_ = false;
   bool paused_by_revert_ = false;
+  bool paused_by_loss_ = false;
   std::optional<Permit> opened_;
   std::optional<Permit> unreported_;
   std::map<std::string, Permit> compatible_;

@@ -112,8 +112,11 @@ Oracle::Obstacles Oracle::obstacles(const Game& game, std::size_t index) const {
            (vote == votes_.end() || (lacks_it(vote->second.casters) && lacks_it(vote->second.replaced)));
   };
   const auto without_vote = static_cast<std::size_t>(std::ranges::count_if(backers_on_roster(game, 0), never_voted));
-  const bool needs_votes = gathers && !reverts(game.plan) && without_vote < game.effective.parties;
-  found.lasting = found.lasting || (paused_ && (needs_votes || !paused_by_revert_));
+  // That of a lost store "also stops a round with a voter that was already elected".
+  const bool has_voter = std::ranges::any_of(game.seats, [&](const Seat& seat) { return !never_voted(&seat); });
+  const bool is_asked = gathers || (paused_by_loss_ && has_voter);
+  const bool needs_votes = is_asked && !reverts(game.plan) && without_vote < game.effective.parties;
+  found.lasting = found.lasting || (paused_ && (needs_votes || !(paused_by_revert_ || paused_by_loss_)));
   return found;
 }
 
@@ -325,7 +328,7 @@ Reply Oracle::run(const SetGate& set) {
   if ((set.open || set.confirm_unreported) && permit_for_waiting().steps.empty()) return no("NOTHING_GATED");
   mode_ = set.mode.value_or(mode_);
   paused_ = set.pause.value_or(paused_);
-  if (set.pause) paused_by_revert_ = false;
+  if (set.pause) paused_by_revert_ = paused_by_loss_ = false;
   if (set.expire_after) {
     expire_after_ = *set.expire_after;
     expiry_from_ = now_;

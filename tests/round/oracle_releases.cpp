@@ -288,7 +288,10 @@ void Oracle::see_outcome(const Game& game, std::size_t steps_done) {
       return known.first.first == step.id.value && ran && known.second != Stage::kPreDeploy;
     });
     const bool votes = !votes_.empty() || !pipelines_.empty();
-    if (step.direction == Direction::kDown && was_gated && votes && !paused_) paused_ = paused_by_revert_ = true;
+    if (step.direction == Direction::kDown && was_gated && votes && (!paused_ || paused_by_loss_)) {
+      paused_ = paused_by_revert_ = true;
+      paused_by_loss_ = false;
+    }
     see_step(step);
     if (!reverts(game.plan)) continue;
     for (auto& [party, vote] : votes_) vote.contents.listed.empty() ? annul(vote) : revoke(vote);

@@ -6,11 +6,13 @@
 #include <boost/json.hpp>
 #include <functional>
 
+#include "base/join.h"
 #include "base/name.h"
 #include "client/cli/commands/commands.h"
 #include "client/cli/daemon.h"
 #include "client/cli/output/gate_report.h"
 #include "client/cli/output/json.h"
+#include "client/cli/output/result.h"
 #include "client/cli/reason.h"
 #include "workflow/daemon/convert.h"
 #include "workflow/text/messages.h"
@@ -83,16 +85,20 @@ Exit list(const Context& context) {
   return kExitOk;
 }
 
+v1::SetGateRequest signed_for(const Settings& s, const std::string& target, v1::SetGateRequest request) {
+  *request.mutable_request() = fresh_request();
+  request.set_target(target);
+  request.set_actor(actor_of(s));
+  request.set_reason(s.reason);
+  return request;
+}
+
 // `feature` names the request if older daemons do not support it.
 Exit set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_reason(s, request.confirm_gone().empty() ? "incident 4711" : "the node was deleted"));
   const auto client = SYZYGY_TRY(open_client(context));
-  *request.mutable_request() = fresh_request();
-  request.set_target(s.target);
-  request.set_actor(actor_of(s));
-  request.set_reason(s.reason);
-  const auto answer = client->set_gate(request, context.call_bound());
+  const auto answer = client->set_gate(signed_for(s, s.target, std::move(request)), context.call_bound());
   if (!answer)
     return daemon_failure(context.settings,
                           feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
@@ -102,6 +108,30 @@ Exit set_gate(const Context& context, v1::SetGateRequest request, const std::str
     return kExitOk;
   }
   return list(context);
+}
+
+// Leaves the pauses of operators and reverts, which are for the incident of one target.
+Exit resume_after_store_loss(const Context& context) {
+  const Settings& s = context.settings;
+  SYZYGY_TRY(require_reason(s, "nothing was paused before the loss"));
+  const auto client = SYZYGY_TRY(open_client(context));
+  const auto targets = SYZYGY_TRY(from_daemon(context, known_targets(context, *client, true)));
+  boost::json::array resumed;
+  for (const v1::TargetSummary& listed : targets) {
+    // A daemon of 0.8.0 does not list `paused`, so each target is read.
+    const auto seen =
+        SYZYGY_TRY(from_daemon(context, workflow::get_target(*client, listed.name(), context.call_bound())));
+    if (!workflow::is_paused_by_store_loss(seen.target())) continue;
+    v1::SetGateRequest request;
+    request.set_resume(true);
+    SYZYGY_TRY(from_daemon(context, client->set_gate(signed_for(s, listed.name(), request), context.call_bound())));
+    context.reporter.info("resumed " + escape_controls(listed.name()));
+    resumed.emplace_back(listed.name());
+  }
+  print_result(s, {{"resumed", resumed}},
+               resumed.empty() ? "no target is paused because of a lost store"
+                               : "resumed " + quantity(resumed.size(), "target"));
+  return kExitOk;
 }
 
 Exit change_gate(const Context& context, const PresenceArgs& args) {
@@ -119,6 +149,8 @@ Exit change_gate(const Context& context, const PresenceArgs& args) {
         "pass exactly one of --open, --close, --pause, --resume, --expire-after DURATION, --confirm-backfill "
         "ID and --mode MODE");
   }
+  if (args.store_lost)
+    return args.resume ? resume_after_store_loss(context) : exit_with(kExitUsage, "--store-lost needs --resume");
   v1::SetGateRequest request;
   request.set_open(args.open_gate);
   request.set_close(args.close_gate);
@@ -152,7 +184,7 @@ Exit declare_compatible(const Context& context, const PresenceArgs& args) {
 
 Exit run_command(const Context& context, const PresenceArgs& args) {
   const Settings& s = context.settings;
-  SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
+  if (!args.store_lost) SYZYGY_TRY(require(s.target, "--target", "orders-prod"));
   if (s.subcommand == "gate") return change_gate(context, args);
   if (s.subcommand == "compatible") return declare_compatible(context, args);
   v1::SetGateRequest request;

@@ -47,6 +47,7 @@ struct PresenceArgs {
   bool close_gate = false;
   bool pause = false;
   bool resume = false;
+  bool store_lost = false;  // only from the command line
   bool sets_expiry = false;
   Duration expire_after{0};  // 0: never
   bool always = false;

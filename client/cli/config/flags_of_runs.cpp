@@ -270,8 +270,13 @@ void declare_presence(CLI::App& app, Commands& commands, Settings& s) {
       "--mode", args.gate_mode,
       "enforce: hold post-deploy migrations while old code runs; warn: only report it; off: do not check",
       {"enforce", "warn", "off"});
+  gate->add_flag(
+          "--store-lost", args.store_lost,
+          "With --resume, instead of --target: every target that the daemon has paused because its store was lost")
+      ->group("Several targets");
   gate->footer(R"(Examples:
   syzygy presence gate --pause --target orders --reason "incident 4711"
+  syzygy presence gate --resume --store-lost --reason "nothing was paused before the loss"
   syzygy presence gate --expire-after 15m --target orders --reason "spot nodes"
   syzygy presence gate --mode warn --target orders --reason "adding sidecars"
 

@@ -333,8 +333,10 @@ Cause explain(const round::Record& record, const Alert& alert) {
     out = cause_of(record);
   } else if (alert.kind == Alert::Kind::kStoreLost) {
     out.add(kStoreLossText);
-    out.add("If post-deploy migrations were paused, or one was reverted, pause them again now.");
+    if (record.gate.paused) out.add("Post-deploy migrations that rest on votes wait until an operator resumes them.");
+    out.add("If they were paused, or one was reverted, pause them again now.");
     out.next.push_back(suggest_gate_change(record, {"gate", "--pause"}, "Pause post-deploy migrations"));
+    if (record.gate.paused) out.next.push_back(suggest_resume(record));
   }
   if (out.next.empty() && (!has_round || alert.kind == Alert::Kind::kVotesExpired)) {
     out.next.push_back(suggest_inspection(record, "See which release each region runs and has voted for"));

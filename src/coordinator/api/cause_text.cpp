@@ -211,21 +211,24 @@ NextCommand suggest_gate_change(const round::Record& record, std::vector<std::st
 
 std::string pause_text(const round::Record& record) {
   const round::Waiver& pause = *record.gate.paused;
-  return "Post-deploy migrations are paused" + (round::follows_revert(pause) ? ", because " + pause.reason : "") + ".";
+  return "Post-deploy migrations are paused" + (round::holds_only_votes(pause) ? ", because " + pause.reason : "") +
+         ".";
 }
 
 NextCommand suggest_resume(const round::Record& record) {
-  NextCommand resume =
-      suggest_gate_change(record, {"gate", "--resume"},
-                          round::follows_revert(*record.gate.paused)
-                              ? "Once every region has deployed a release that withdraws or corrects the migration"
-                              : "When the incident is over");
+  const round::Waiver& pause = *record.gate.paused;
+  const char* when = "When the incident is over";
+  if (round::follows_revert(pause))
+    when = "Once every region has deployed a release that withdraws or corrects the migration";
+  if (round::follows_store_loss(pause)) when = "After checking that no pause or revert was in effect before the loss";
+  NextCommand resume = suggest_gate_change(record, {"gate", "--resume"}, when);
   resume.recommended = true;
   return resume;
 }
 
 void offer_resume(const round::Record& record, Cause& cause) {
   cause.label = "Paused";
+  if (round::follows_store_loss(*record.gate.paused)) cause.attention = Attention::kNeedsSomebody;
   cause.next = {suggest_inspection(record, "List the releases and instances in each region"), suggest_resume(record)};
 }
 

@@ -216,8 +216,9 @@ class Gathering {
     }
     if (gate.paused) out_.label = "Paused";
     out_.add("The release gate holds " + name_of(gate.step), round::obstacles_of(gate));
-    if (gate.paused && round::follows_revert(*record_.gate.paused))
+    if (gate.paused && round::holds_only_votes(*record_.gate.paused))
       out_.add(with_stop("The pause began when " + record_.gate.paused->reason));
+    if (gate.paused && round::follows_store_loss(*record_.gate.paused)) out_.attention = Attention::kNeedsSomebody;
     mention_hold(gate, gate.holds.empty() && gate.suspended.empty());
     if (!gate.needs_action() && !gate.paused) {
       out_.next_attempt_at = gate.opens_at;

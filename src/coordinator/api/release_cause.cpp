@@ -31,7 +31,8 @@ Cause with_deferred(const round::Record& record, Cause idle) {
   Cause out;
   out.attention = Attention::kWaits;
   if (!pending.empty()) out.step = pending.front().step.id.value;
-  if (record.gate.paused) {
+  // A target that does not vote passes the pause of a lost store.
+  if (record.gate.paused && !(round::follows_store_loss(*record.gate.paused) && record.ballots.empty())) {
     out.add(pause_text(record));
     offer_resume(record, out);
     return out;

@@ -41,7 +41,7 @@ std::string gate_was_clear(const Record& record, const Round& round) {
   const auto plain = std::ranges::count_if(
       round.members, [](const Member& member) { return is_present(member) && member.vote_until == Instant{}; });
   const bool needs_votes = is_forward(round.plan) && std::cmp_less(plain, round.effective.parties);
-  if (record.gate.paused && (needs_votes || !follows_revert(*record.gate.paused)))
+  if (record.gate.paused && (needs_votes || !holds_only_votes(*record.gate.paused)))
     return "17: elected while post-deploy migrations are paused";
   if (record.gate.mode != GateMode::kEnforce) return {};
   std::set<ReleaseName> named;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/step_order.h"
+#include "round/format.h"
 #include "round/gate.h"
 #include "round/support.h"
 
@@ -35,18 +36,28 @@ bool reverts_gated_step(const ReleaseCatalog& catalog, const Step& step) {
   return false;
 }
 
+std::string store_loss_tag() { return tag_of(StepKey{StepId{std::string(kStoreLossStep)}, ""}); }
+
 }  // namespace
+
+bool follows_store_loss(const Waiver& pause) { return pause.steps.contains(store_loss_tag()); }
 
 bool is_paused(const Record& record, const Round& round) {
   if (!record.gate.paused) return false;
-  if (!follows_revert(*record.gate.paused)) return true;
-  // A round that was elected has passed the pause, or was planned while the reverted steps were applied.
-  return round.state == State::kGathering && is_forward(round.plan) && !has_plain_quorum(record, round);
+  if (!holds_only_votes(*record.gate.paused)) return true;
+  if (!is_forward(round.plan) || has_plain_quorum(record, round)) return false;
+  if (round.state == State::kGathering) return true;
+  // A round that was elected has passed a revert's pause, or was planned while the reverted steps were applied. But a
+  // lost pause may have been meant to stop it.
+  const auto is_voter = [&](const Member& member) { return came_to_vote(record, member); };
+  return follows_store_loss(*record.gate.paused) && std::ranges::any_of(round.members, is_voter);
 }
 
 void pause_after_revert(Draft& draft, std::span<const Step> done) {
   Record& record = draft.record;
-  if (record.gate.paused || (record.ballots.empty() && record.annex.deployers.empty())) return;
+  // It replaces the pause of a lost store, which keeps no copies, and is lifted for many targets at once.
+  const bool stays = record.gate.paused && !follows_store_loss(*record.gate.paused);
+  if (stays || (record.ballots.empty() && record.annex.deployers.empty())) return;
   Waiver pause{.actor = "syzygyd", .reason = {}, .at = draft.now, .steps = {}};
   for (const Step& step : done) {
     if (!reverts_gated_step(*record.catalog, step)) continue;
@@ -56,6 +67,15 @@ void pause_after_revert(Draft& draft, std::span<const Step> done) {
   if (pause.steps.empty()) return;
   draft.note(EventKind::kGateSet).text = "post-deploy migrations are paused: " + pause.reason;
   record.gate.paused = std::move(pause);
+}
+
+void pause_after_store_loss(Draft& draft) {
+  ReleaseGate& gate = draft.record.gate;
+  if (gate.paused || draft.settings.format < kFormatOfReleaseSets) return;
+  gate.paused = Waiver{.actor = "syzygyd",
+                       .reason = "the daemon's store was lost or restored",
+                       .at = draft.now,
+                       .steps = {store_loss_tag()}};
 }
 
 }  // namespace syzygy::round

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/sha256.h"
+#include "round/pause.h"
 #include "round/rules.h"
 #include "round/view.h"
 
@@ -128,9 +129,15 @@ void discard_round(Draft& draft, const Round& round, std::string why) {
   std::erase_if(draft.record.rounds, [id = round.id](const Round& other) { return other.id == id; });
 }
 
+// The caller's event tells of it.
+void note_store_loss(Draft& draft) {
+  draft.record.annex.store_lost_at = draft.now;
+  pause_after_store_loss(draft);
+}
+
 void begin_resync(Draft& draft, const std::string& witness, std::string why) {
   Record& record = draft.record;
-  record.annex.store_lost_at = draft.now;
+  note_store_loss(draft);
   record.resync = Resync{draft.now, draft.now + draft.settings.resync(), why, {}};
   const std::string seed = record.epoch + "\n" + std::to_string(draft.now.ms) + "\n" + witness + "\n" + why;
   remember_ended(record, std::exchange(record.epoch, sha256_hex(seed).substr(0, 32)));
@@ -238,7 +245,7 @@ void restore_from(Draft& draft, Resync& resync, const Snapshot& snapshot) {
 void adopt_idle_target(Draft& draft, const Command& command, const Snapshot& snapshot) {
   Record& record = draft.record;
   if (snapshot.token <= record.token || !begins_at_rest(record, snapshot)) return;
-  if (claimed_in_lost_epoch(snapshot.token, record.token)) record.annex.store_lost_at = draft.now;
+  if (claimed_in_lost_epoch(snapshot.token, record.token)) note_store_loss(draft);
   draft.raise_token(Token{snapshot.token.value + kLeap}, nullptr);
   // It also does not know which releases run, until the instances have reported again.
   const auto* join = std::get_if<Join>(&command);
@@ -250,7 +257,7 @@ void note_lost_settings(Draft& draft, const Memory& memory) {
   Record& record = draft.record;
   if (memory.epoch == record.epoch || is_former(record, memory.epoch) || record.annex.store_lost_at != Instant{})
     return;
-  record.annex.store_lost_at = draft.now;
+  note_store_loss(draft);
   draft.note(EventKind::kGateSet).text = "the store was reset or restored, so the gate's settings may be lost";
 }
 

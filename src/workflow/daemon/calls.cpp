@@ -1,6 +1,7 @@
 #include "workflow/daemon/calls.h"
 
 #include "base/name.h"
+#include "round/pause.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/region_terms.h"
 #include "workflow/text/suggested_command.h"
@@ -11,6 +12,10 @@ Result<v1::GetTargetResponse> get_target(Client& client, const std::string& name
   v1::GetTargetRequest request;
   request.set_target(name);
   return client.get_target(request, bound);
+}
+
+bool is_paused_by_store_loss(const v1::Target& target) {
+  return target.paused().steps_size() == 1 && target.paused().steps(0) == round::kStoreLossStep;
 }
 
 std::string error_text(const Config& config, const Error& error) {

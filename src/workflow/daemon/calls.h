@@ -17,6 +17,9 @@ using Connect = std::function<Attempt<std::shared_ptr<Client>>()>;
 
 Result<v1::GetTargetResponse> get_target(Client& client, const std::string& name, const Bound& bound);
 
+// Whether the target's pause is only the daemon's precaution after a lost store, and not for an incident or a revert.
+bool is_paused_by_store_loss(const v1::Target& target);
+
 // The message of a failed call to the daemon, with its commands completed. For a rejected token, it names the token
 // file.
 std::string error_text(const Config& config, const Error& error);

@@ -33,7 +33,7 @@ constexpr std::size_t kTargetsInspectedMax = 200;  // without --target; only the
 bool waits_routinely(const v1::Target& target) {
   const v1::Round* round = find_round(target, RoundId{target.cause().round_id()});
   if (target.cause().attention() != v1::ATTENTION_WAITS || target.has_resync()) return false;
-  if (round == nullptr) return !target.has_paused();  // no region has voted yet
+  if (round == nullptr) return !target.has_paused() || is_paused_by_store_loss(target);  // no region has voted yet
   if (round->state() != v1::ROUND_STATE_GATHERING || !round->diverged().empty()) return false;
   if (round->gate().shut()) return round->gate().on_hold();
   return std::ranges::all_of(round->members(), [](const v1::Member& member) {

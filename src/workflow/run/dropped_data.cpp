@@ -226,7 +226,8 @@ bool may_be_paused(const Context& context, Client* client) {
   if (context.config.local) return false;
   if (client == nullptr) return true;
   const auto seen = get_target(*client, context.config.target, context.within(kPauseAskedWithin));
-  return seen ? seen->target().has_paused() : seen.error().reason != "TARGET_UNKNOWN";
+  if (!seen) return seen.error().reason != "TARGET_UNKNOWN";
+  return seen->target().has_paused() && !is_paused_by_store_loss(seen->target());
 }
 
 db::ChangeOptions change_options(const Config& config) {

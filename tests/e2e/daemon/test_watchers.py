@@ -66,7 +66,7 @@ class Store(WatcherTest):
         while names:
             target = next(stream)["target"]
             if target.get("storeLost"):
-                self.assertNotIn("paused", target)
+                self.assertTrue(target["paused"])  # by the daemon, as a precaution
                 names.discard(target["name"])
 
     def test_an_archived_target_does_not_return_after_a_loss(self):

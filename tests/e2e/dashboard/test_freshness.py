@@ -107,8 +107,8 @@ class Freshness(DashboardCase):
         self.browser.wait_text("#needs", "9 targets may have lost a pause")
         self.browser.wait_text(".cause", "Resynchronising")
         self.browser.wait_text("#banner", "Resynchronising targets: 9")
-        self.assertEqual(self.browser.all("[data-pause]"), [])
-        self.assertNotRegex(self.browser.run("return document.querySelector('nav').textContent;"), "Succeeded|Paused")
+        self.browser.wait_text("[data-pause]", "the daemon's store was lost or restored")
+        self.assertNotIn("Succeeded", self.browser.run("return document.querySelector('nav').textContent;"))
 
     def test_a_stopped_daemon(self):
         self.start()
@@ -162,7 +162,7 @@ class Freshness(DashboardCase):
         self.browser.wait_text("#needs", "1 target may have lost a pause")
         self.browser.wait_text(".cause", "the store was rolled back")
         self.assertEqual(self.browser.text("#connection"), "Live")
-        self.assertEqual(self.browser.all("[data-pause]"), [])
+        self.browser.wait_text("[data-pause]", "the daemon's store was lost or restored")
 
     def test_a_proxy_that_stalls_only_the_open_connections(self):
         proxy = self.behind_a_proxy()

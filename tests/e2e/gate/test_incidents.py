@@ -23,9 +23,9 @@ class Incidents(unittest.TestCase):
         self.daemon = self.enterContext(contextlib.closing(Daemon(*flags)))
         self.shop = Shop(self.enterContext(contextlib.closing(Site(self.daemon))))
         self.shop.release("v1", m0001_parcels=PARCELS)
-        self.shop.configure("v1", regions=["eu", "us"], **keys)
+        self.shop.configure("v1", **{"regions": ["eu", "us"], **keys})
         self.shop.release("v2", "v1", m0002_fax=DROP_FAX)
-        self.cli("migrate", "--pre-deploy", release="v1")
+        self.cli("migrate", "--pre-deploy", "--quorum", "1", release="v1")
 
     def cli(self, *words, region="eu", release="v2", code=0, **env):
         ended = self.shop.run(region, release, *words, **env)
@@ -88,6 +88,28 @@ class Incidents(unittest.TestCase):
             self.cli("migrate", "--pre-deploy", region=region)
             self.cli("migrate", "--post-deploy", "--deployed", region=region)
         wait_until("it is silent", lambda: "Last heard from: node-7 (manage.py rqworker)." in self.cli("status"))
+
+    def test_after_a_lost_store_votes_wait_for_one_command_that_leaves_other_pauses(self):
+        def vote():
+            return [self.cli("migrate", "--post-deploy", "--deployed", region=region) for region in ("eu", "us")][-1]
+
+        self.begin("--presence-lease", "1s")
+        self.cli("presence", "gate", "--pause", "--reason", "incident")
+        self.daemon.empty_store()
+        self.daemon.start()
+        self.cli("presence", "gate", "--pause", "--target", "another", "--reason", "incident")
+        self.assertIn("The pause began when the daemon's store was lost or restored", vote())
+        self.assertIn("Action required", self.cli("status"))
+        self.cli("presence", "gate", "--pause", "--store-lost", "--reason", "checked", code=2)
+        self.assertIn("resumed 1 target", self.cli("presence", "gate", "--resume", "--store-lost", "--reason", "checked"))
+        wait_until("the drop runs", lambda: "is pending (0002)" not in vote())
+        self.assertIn("paused: ", self.cli("presence", "--target", "another"))
+
+    def test_after_a_lost_store_a_plain_quorum_passes(self):
+        self.begin("--presence-lease", "1s", regions=None, dir="migrations")
+        self.daemon.empty_store()
+        self.daemon.start()
+        self.assertIn("applied", self.cli("migrate", "--post-deploy", "--quorum", "1"))
 
     def test_a_lost_store_is_an_alert_until_an_operator_decides(self):
         def alerts():

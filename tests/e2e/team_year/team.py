@@ -415,7 +415,7 @@ class Team:
         self.catch_up()
 
     def outage(self) -> None:
-        """The store is lost at a random moment of a drop's deployment, while one region may be idle. Each region then votes again."""
+        """The store is lost at a random moment of a drop's deployment, while one region may be idle. Each region votes again, and an operator resumes."""
         production = self.production
         _, region, others = self.merge_drop()
         regions = [region, *others]
@@ -432,6 +432,8 @@ class Team:
         self.world.interrupt = usual
         production.has_lost_store = True
         self.pipeline(production, self.latest, regions)
+        resumed = production.shell(self.latest, "syzygy presence gate --resume --store-lost --reason 'nothing was paused'")
+        assert resumed.code == 0, resumed.err
         self.catch_up()
         production.has_lost_store = False
 

@@ -49,6 +49,7 @@ namespace syzygy::fleet {
   X(kRegionRetired, "regions retired") \
   X(kExcuse, "excuses") \
   X(kPause, "pauses") \
+  X(kStoreLoss, "stores lost during a pause") \
   X(kOverride, "overrides") \
   X(kAbort, "aborted plans") \
   X(kFirstAdvice, "first advice followed") \

@@ -63,6 +63,7 @@ struct Facts {
   std::optional<Instant> rejected_at;  // the last rejected report
   std::optional<Override> last_override;
   bool paused = false;
+  bool store_lost = false;      // since then, the daemon may not know what it was told
   bool applier_asks = false;    // the current run has asked the gate, and will again before each drop
   std::optional<Change> begun;  // the change that it last asked for
 

@@ -1,5 +1,7 @@
 #include "tests/sim/fleet/incidents.h"
 
+#include "round/view.h"
+
 namespace syzygy::fleet {
 
 void Incidents::begin() {
@@ -17,6 +19,7 @@ void Incidents::begin() {
   schedule(shape.outages, &Incidents::outage);
   schedule(shape.daemon_outages, &Incidents::daemon_outage);
   schedule(shape.pauses, &Incidents::pause);
+  schedule(shape.loses_store ? 1 : 0, &Incidents::store_loss);
   schedule(shape.overrides, &Incidents::override_gate);
   schedule(shape.reverts, &Incidents::revert);
   schedule(shape.aborts, &Incidents::abort_plans);
@@ -162,6 +165,18 @@ void Incidents::daemon_outage(std::size_t region) {
 }
 
 void Incidents::pause(std::size_t) { operator_.pause(world_.between(2h, 24h)); }
+
+// The incident lasts long enough for every region to vote again, and for any hold.
+void Incidents::store_loss(std::size_t) {
+  operator_.pause(72h);
+  world_.after(world_.between(1min, 12h), [this] {
+    // A run whose round is lost is left to tests/sim, whose clients have a memory.
+    if (!facts_.paused || round::holder(world_.record()) != nullptr || clients_.any_applying()) return;
+    facts_.store_lost = true;
+    world_.lose_store();
+    world_.count(Count::kStoreLoss);
+  });
+}
 
 // A console of the previous release closes the gate, the operator overrides it, and then a region may roll back.
 void Incidents::override_gate(std::size_t region) {

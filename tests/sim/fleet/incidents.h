@@ -40,6 +40,7 @@ class Incidents {
   void outage(std::size_t region);
   void daemon_outage(std::size_t region);
   void pause(std::size_t region);
+  void store_loss(std::size_t region);
   void override_gate(std::size_t region);
   void revert(std::size_t region);
   void abort_plans(std::size_t region);

@@ -128,7 +128,8 @@ void Safety::check_can_deploy(std::size_t index, const round::Compatibility& ans
   if (answer.kind != round::Compatibility::Kind::kCompatible) {
     const bool fits =
         !application.has_moved_past(release) && application.pending(release.migrations, Stage::kPreDeploy).empty();
-    if (fits && holder == nullptr && world_.shape.all_clients_current() && facts_.told.contains(index)) {
+    if (fits && !facts_.store_lost && holder == nullptr && world_.shape.all_clients_current() &&
+        facts_.told.contains(index)) {
       world_.fail(Property::kCanDeploy, "the release fits the schema, but: " + describe(answer, release.name.value));
     }
     return;
@@ -147,6 +148,7 @@ void Safety::check_can_deploy(std::size_t index, const round::Compatibility& ans
 void Safety::check_broken_start(const Instance& instance, bool warned) {
   const Release& release = facts_.release_of(instance);
   if (warned) return world_.count(Count::kStartWarned);
+  if (facts_.store_lost) return;
   if (world_.shape.all_clients_current() && !release.shares_name && world_.application.has_moved_past(release)) {
     world_.fail(Property::kCanDeploy, facts_.describe(instance) + " started without a warning after its column's drop");
   }

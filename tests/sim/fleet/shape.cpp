@@ -58,6 +58,8 @@ Shape draw_shape(sim::Random& random) {
   if (!shape.reuses_names && shape.expire_after == 0h) shape.daemon_outages = sometimes(500, 4);
   // Earlier clients do not look for their locks.
   if (shape.all_clients_current() && !shape.reuses_names) shape.unreachable_instances = sometimes(400, 3);
+  // A revert rests on no vote, and so passes the pause that replaces the lost one.
+  shape.loses_store = shape.reverts == 0 && !shape.exec && random.chance(150);
   return shape;
 }
 

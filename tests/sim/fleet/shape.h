@@ -47,6 +47,7 @@ struct Shape {
   SecondService service = SecondService::kNone;
   bool reuses_names = false;
   bool rejects_reports = false;
+  bool loses_store = false;  // during a pause. The week then ends when the operator resumes
 
   // Per mille.
   unsigned canary_rate = 0;

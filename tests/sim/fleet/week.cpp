@@ -38,6 +38,7 @@ Week simulate_week(std::uint64_t seed, Options options) {
   const Application& application = world.application;
   while (true) {
     if (world.is_daemon_down()) world.advance();
+    if (facts.store_lost && !facts.paused) break;  // the facts do not model what else the daemon has forgotten
     const std::vector<Caller> callers = clients.react();
     instances.retry_held_back();
     check_liveness(world, facts, callers);

@@ -30,6 +30,15 @@ void World::stop_daemon(Duration duration) {
   restarts_ = true;
 }
 
+void World::lose_store() {
+  trace([] { return std::string("the store is lost"); });
+  before_call();
+  const round::Record lost = std::exchange(record_, {});
+  record_.target = lost.target;
+  record_.epoch = "second";
+  call(round::Remind{round::memory_of(lost)});
+}
+
 Instant World::next_instant() const {
   return restarts_ ? settings_.outage_ended : std::min(next_action(), wake_at_.value_or(kNever));
 }

@@ -60,6 +60,8 @@ class World {
   void after(Duration delay, std::function<void()> action);
   // The daemon is down for this long. Every action waits for it, as a client retries.
   void stop_daemon(Duration duration);
+  // The store is emptied, and the daemon notices that.
+  void lose_store();
   [[nodiscard]] bool is_daemon_down() const { return restarts_; }
   // When the sidecars have had time to report after the last outage.
   [[nodiscard]] Instant reports_due() const { return settings_.outage_ended + settings_.report_retry; }

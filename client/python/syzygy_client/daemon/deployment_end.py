@@ -14,6 +14,7 @@ from .http_client import Daemon, Message, printable, segment
 
 ASK_SECONDS = 5.0
 EVENTS_PER_PAGE = 1000
+STORE_LOSS_STEP = "*"  # the only step of the pause that follows a lost store; it holds only what rests on votes
 RETRY_SECONDS = 25.0  # how long an instance can take to report after an outage of the daemon
 
 
@@ -34,6 +35,8 @@ def why_unfinished(daemon: Daemon, target: str, terms: Terms, passed_gate: bool)
     why = why_closed(view, terms.release)
     if why or passed_gate:
         return why
+    if terms.votes and "paused" in view:
+        return "the release gate is paused, because the daemon's store was lost or restored"
     why = why_undeployed(view, terms)
     deployers = [one for one in view.get("regions", []) if one.get("needsDeployed") and _has_deployed(view, one, terms.release)]
     if why or not (terms.hold or deployers):
@@ -48,13 +51,17 @@ def why_unfinished(daemon: Daemon, target: str, terms: Terms, passed_gate: bool)
 
 
 def is_paused(daemon: Daemon, target: str) -> bool:
-    """Whether an operator has paused the release gate."""
-    return "paused" in _view_of(daemon, target)
+    """Whether the release gate is paused for an incident, or after a revert."""
+    return _is_paused(_view_of(daemon, target))
+
+
+def _is_paused(view: Message) -> bool:
+    return "paused" in view and view["paused"].get("steps") != [STORE_LOSS_STEP]
 
 
 def why_closed(view: Message, release: str) -> Optional[str]:
     """The conditions of the release gate, apart from the votes and the hold."""
-    if "paused" in view:
+    if _is_paused(view):
         return "the release gate is paused"
     if "resync" in view:
         return "the daemon's store was restored or reset"
