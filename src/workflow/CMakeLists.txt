@@ -12,7 +12,8 @@ syzygy_library(syzygy_workflow_portable
   edit/split_directory.cpp edit/stored_steps.cpp pending/gap_checks.cpp
   pending/foreseen_losses.cpp
   check/java_checks.cpp check/repeatable_checks.cpp
-  check/guard_checks.cpp check/tenant_checks.cpp check/working_catalog.cpp check/hold_check.cpp)
+  check/guard_checks.cpp check/tenant_checks.cpp check/working_catalog.cpp check/hold_check.cpp
+  release/strict_tools.cpp)
 target_link_libraries(syzygy_workflow_portable PUBLIC syzygy_address_core syzygy_capture_files syzygy_migration_plan syzygy_migration_rewrite
   syzygy_migration_rules syzygy_migration_tenants fmt::fmt)
 if(SYZYGY_PORTABLE)

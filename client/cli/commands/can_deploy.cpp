@@ -6,6 +6,7 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/result.h"
 #include "workflow/release/deploy_check.h"
+#include "workflow/release/strict_tools.h"
 
 namespace syzygy::cli {
 
@@ -28,17 +29,17 @@ Exit run_command(const Context& context, const CanDeployArgs& args) {
   const auto answer =
       SYZYGY_TRY(by_name ? can_deploy_release(context, connect) : can_deploy_directory(context, connect));
   const int code = workflow::exit_code(answer.compatibility);
+  const std::string caveat = code == kExitOk ? workflow::start_caveat(s) : "";
+  const char* const verdict = code == kExitOk ? "safe: " : code == kExitPlan ? "not safe: " : "unknown: ";
   print_result(s,
                {{"target", s.target},
                 {"release", by_name ? s.release : ""},
                 {"safe", code == kExitOk},
                 {"kind", v1::Compatibility::Kind_Name(answer.compatibility.kind())},
                 {"step", answer.compatibility.step()},
-                {"message", answer.message}},
-               (code == kExitOk     ? "safe: "
-                : code == kExitPlan ? "not safe: "
-                                    : "unknown: ") +
-                   sanitize_text(answer.message));
+                {"message", answer.message},
+                {"rollback_condition", caveat}},
+               sanitize_text(caveat.empty() ? verdict + answer.message : answer.message + ". " + caveat));
   return code;
 }
 

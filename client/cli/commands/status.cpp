@@ -15,6 +15,7 @@
 #include "client/cli/output/freshness.h"
 #include "client/cli/output/json.h"
 #include "client/cli/output/target_report.h"
+#include "workflow/release/strict_tools.h"
 #include "workflow/run/region_vote.h"
 #include "workflow/text/messages.h"
 #include "workflow/text/next_command.h"
@@ -99,9 +100,17 @@ bool head_with_backfill(const v1::TargetActivity& activity, v1::Cause& heading) 
   return true;
 }
 
+// The daemon does not know the project's migration tool.
+void qualify_rollback(const Context& context, v1::Target& target) {
+  if (target.release_status().rollback_to().empty()) return;
+  const std::string caveat = workflow::start_caveat(context.settings);
+  if (!caveat.empty()) *target.mutable_release_status()->mutable_rollback() += " " + caveat;
+}
+
 // `advice` follows the target's own report.
 std::string status_text(const Context& context, v1::Target target, const v1::TargetActivity& reported, Detail detail,
                         const std::string& advice) {
+  qualify_rollback(context, target);
   const auto complete = command_completer(context.settings);
   const std::string activity = activity_report(to_show(reported, detail), complete);
   v1::Cause& heading = *target.mutable_cause();
@@ -131,6 +140,7 @@ Exit one(const Context& context, Client& client, Detail detail) {
   if (reported.tenants().behind() > 0 && is_idle_heading(target.cause())) {
     *target.mutable_cause() = reported.tenants().status().cause();
   }
+  qualify_rollback(context, target);
   boost::json::value out = boost::json::parse(to_json(target));
   if (reported.has_tenants()) out.as_object()["tenants"] = tenants_status_json(reported.tenants());
   out.as_object()["backfills"] = json_list(reported.backfills());

@@ -25,6 +25,7 @@ void declare_status(CLI::App& app, Commands& commands, Settings& s) {
   add_output(*flags, s);
   flags->yes("--watch", args.watch, "Keep running, and print each change");
   flags->yes("--verbose", args.verbose, "Also show recent rounds, their processes, and completed backfills");
+  add_directory(*flags, s);  // to tell the project's migration tool
 }
 
 void declare_target(CLI::App& app, Commands& commands, Settings& s) {

@@ -35,7 +35,9 @@ const migration::Rule kResultType{
     .why =
         "A client that has prepared the query gets \"cached plan must not change result type\" until it prepares "
         "again.",
-    .safe = "Name the columns in the query, or check that the client does not keep prepared statements.",
+    .safe =
+        "Name the columns in the query, or keep the client from preparing it: default_query_exec_mode=exec in pgx, "
+        "prepare_threshold=None in psycopg. JDBC recovers with autosave=conservative.",
 };
 const migration::Rule kLostIndex{
     .id = "lost-index",

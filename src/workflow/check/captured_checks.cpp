@@ -4,19 +4,16 @@
 #include <optional>
 
 #include "capture/source_binding.h"
-#include "migration/source/orm_facts.h"
+#include "workflow/release/strict_tools.h"
 
 namespace syzygy::workflow {
 
 bool extends_tool_history(const Config& config, const BranchFiles& branch, const migration::Listing& listing) {
-  const auto may_be_refused = [](const migration::ToolRecord& record) {
-    return !facts_of(orm_of(record)).accepts_newer_history;
-  };
   const auto is_new_capture = [&](const migration::SourceFile& file) {
-    return branch.added.contains(file.name) && std::ranges::any_of(capture::records_in(file), may_be_refused);
+    return branch.added.contains(file.name) && is_captured_from_strict_tool(file);
   };
-  return std::ranges::any_of(listing.files, is_new_capture) ||
-         (config.migrates_at_startup == true && !branch.added.empty());
+  const bool may_read_history = config.migrates_at_startup == true || !strict_format(config, listing).empty();
+  return std::ranges::any_of(listing.files, is_new_capture) || (may_read_history && !branch.added.empty());
 }
 
 std::map<std::string, std::set<std::string>> words_of_programs(const Config& config,

@@ -165,6 +165,26 @@ class Check(unittest.TestCase):
             ],
         )
 
+    def test_the_rollback_has_a_condition_if_the_tool_refuses_a_newer_history(self):
+        for path in (self.root / DIRECTORY).iterdir():
+            path.rename(path.with_suffix(".up.sql"))
+        self.git("add", ".")
+        self.git("commit", "-m", "use golang-migrate")
+        self.git("branch", "--force", "main")
+        self.migration("0003_phone.up", "ALTER TABLE users ADD COLUMN phone text;\n")
+        self.assertIn("rollback     only if the previous release can start", self.check())
+        (self.root / "syzygy.toml").write_text("migrates_at_startup = false\n")
+        self.assertIn("rollback     at any time", self.check())
+
+    def test_a_plain_index_does_not_end_the_rollback_but_a_unique_one_does(self):
+        self.migration("0003_index", "-- syzygy:no-transaction\nDROP INDEX CONCURRENTLY users_fax;\n")
+        self.assertRegex(self.check(), "(?s)post-deploy  0003_index.*rollback     at any time")
+        self.migration("0002_merged", "CREATE UNIQUE INDEX users_fax ON users (fax);\n")
+        self.git("commit", "--all", "-m", "make it unique")
+        self.git("branch", "--force", "main")
+        self.migration("0003_index", "-- syzygy:stage post_deploy\nDROP INDEX users_fax;\n")
+        self.assertIn("rollback     until 0003_index.sql", self.check())
+
     def test_the_rollback_has_a_condition_if_the_application_migrates_at_startup(self):
         self.migration("0003_phone", "ALTER TABLE users ADD COLUMN phone text;\n")
         self.assertIn("rollback     at any time", self.check())

@@ -5,6 +5,7 @@ from contextlib import closing
 
 from ..support.daemon import Daemon
 from ..support.processes import free_port
+from ..support.regions import DROP_FAX, PARCELS, Shop
 from ..support.site import Site
 from .test_repeatables import LATE, Project, Release
 
@@ -62,6 +63,24 @@ class RollbackAnswers(unittest.TestCase):
         self.migrate(self.v1, "--pre-deploy")
         self.project.run(self.v1, WAIT)
         self.cut_off(self.v1, "migrate --quorum 1 --pre-deploy", SYZYGY_CONNECT_TIMEOUT="200ms")
+
+    def test_no_rollback_is_promised_if_the_tool_may_refuse_it_at_start_up(self) -> None:
+        shop = Shop(self.enterContext(closing(Site(self.daemon))))
+        shop.release("v1", m0001_parcels=PARCELS)
+        shop.release("v2", "v1", m0002_fax=DROP_FAX)
+        for release in ("v1", "v2"):
+            for path in (shop.checkout(release) / "migrations").glob("*.sql"):
+                path.rename(path.with_name(f"{path.name.partition('.')[0]}.up.sql"))
+            shop.configure(release, regions=["eu"], hold="1h")
+            for command in ("migrate --pre-deploy", "migrate --post-deploy --deployed"):
+                self.assertEqual(shop.run("eu", release, *command.split()).code, 0)
+        for starts, is_promised in ((None, False), (True, False), (False, True)):
+            shop.configure("v1", regions=["eu"], migrates_at_startup=starts)
+            answer, status = shop.run("eu", "v1", "can-deploy"), shop.run("eu", "v1", "status")
+            self.assertEqual((answer.code, answer.out.startswith("safe: ")), (0, is_promised), answer.out)
+            self.assertIn("A rollback to v1 is possible", status.out)
+            for said in (answer.out, status.out):
+                self.assertEqual("runs golang-migrate at start-up" in said, not is_promised, said)
 
     def test_a_release_that_was_declared_before_the_text_restarts_even_after_the_store_is_lost(self) -> None:
         v2 = self.project.release(fees=LATE)

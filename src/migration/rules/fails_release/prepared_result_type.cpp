@@ -68,7 +68,8 @@ const Rule kPreparedResultType{
         "COPY, such as CopyFrom in pgx, keeps sending the old type, and fails until its connection is replaced, even "
         "if the driver retries other statements.",
     .safe =
-        "Reconnect the application and its pooler (PgBouncer: RECONNECT) after the migration, or make the driver "
+        "After the migration, run RECONNECT on PgBouncer, and then recycle the pool from inside the application; "
+        "pg_terminate_backend can crash a client or repeat a write. Or make the driver "
         "prepare again after SQLSTATE 0A000. If it already does, or prepares nothing, turn this rule off in "
         "[lint.severity].",
     .fires = {{.sql = "ALTER TABLE orders ALTER COLUMN state TYPE varchar(70)",
