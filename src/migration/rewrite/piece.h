@@ -93,6 +93,7 @@ struct Piece {
     Protection successor;
     std::size_t command = 0;        // that adds the successor
     bool validates_writes = false;  // the successor is validated, and at most one statement writes rows before that
+    bool is_stricter_key = false;   // the successor rejects every duplicate of the old key
   };
 
   StepKind kind = StepKind::kTransaction;  // any other kind gets a file of its own

@@ -736,6 +736,7 @@ void Schema::drop_constraint(const Action& action) {
     if (dropped.kind == ConstraintKind::kForeignKey) dropped.definition = {};  // only compare_keys() needs one
     table.note_dropped(std::move(dropped), migration_);
   }
+  if (action.cascade && known != nullptr) drop_foreign_keys_to(action.object, *known);
   if (const KnownConstraint* defined = table.defined(action.part)) table.constraints.at(defined->name).definition = {};
   // Dropping a constraint that was added USING INDEX drops that index.
   const KnownIndex* its = known != nullptr ? index({ObjectKind::kIndex, action.object.schema, action.part}) : nullptr;

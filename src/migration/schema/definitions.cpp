@@ -239,6 +239,15 @@ void Schema::drop_referrers(const ObjectName& target, const std::optional<std::s
   change_referrers(target, column, [](KnownConstraint& one) { one.definition = {}; });
 }
 
+void Schema::drop_foreign_keys_to(const ObjectName& table, const KnownConstraint& key) {
+  if (key.kind != ConstraintKind::kPrimaryKey && key.kind != ConstraintKind::kUnique) return;
+  change_referrers(table, std::nullopt, [&](KnownConstraint& referring) {
+    if (referring.kind == ConstraintKind::kForeignKey &&
+        std::ranges::is_permutation(referring.definition.target_columns, key.columns))
+      referring.definition = {};
+  });
+}
+
 void Schema::rename_definition(KnownTable& table, const std::string& from, const std::string& to) {
   const KnownConstraint* found = table.defined(from);
   if (found == nullptr) return;

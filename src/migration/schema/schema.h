@@ -268,6 +268,7 @@ class Schema {
   void change_referrers(const ObjectName& target, const std::optional<std::string>& column,
                         const std::function<void(KnownConstraint&)>& change);
   void drop_referrers(const ObjectName& target, const std::optional<std::string>& column);
+  void drop_foreign_keys_to(const ObjectName& table, const KnownConstraint& key);  // as its CASCADE does
   void rename_definition(KnownTable& table, const std::string& from, const std::string& to);
   void rename_in_definitions(const ObjectName& from, const ObjectName& to);
 

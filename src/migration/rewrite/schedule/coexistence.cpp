@@ -4,6 +4,7 @@
 
 #include "migration/rules/common/messages.h"
 #include "migration/schema/names.h"
+#include "migration/sql/editing/update_text.h"
 
 namespace syzygy::migration {
 namespace {
@@ -54,6 +55,20 @@ bool can_write_beside(const Piece::Replacement& replacement, const Action& write
          (!columns_of(write).empty() && std::ranges::none_of(columns_of(write), [&](const std::string& column) {
            return may_use(old, write.object, column);
          }));
+}
+
+// SET email = lower(email) makes no NULL, and leaves its own results as they are. So unlike SET rank = rank + 1, it
+// makes no duplicate that a later row resolves.
+bool only_normalizes(const Piece& piece) {
+  static constexpr std::string_view kNormalizers[] = {"abs", "btrim", "lower", "ltrim", "rtrim", "trim", "upper"};
+  const auto update = piece.subject().is<op::Update>() ? read_update_text(piece.sql) : std::nullopt;
+  return update && std::ranges::all_of(update->assignments, [](const UpdateText::Assignment& assignment) {
+           return std::ranges::count(kNormalizers, assignment.wrapper) > 0 && !assignment.value.contains(',');
+         });
+}
+
+bool accepts_normalized_rows(const Piece::Replacement& replacement) {
+  return replacement.old.is_not_null() || (replacement.is_stricter_key && replacement.validates_writes);
 }
 
 bool works_beside(const Piece::Replacement& replacement, const Action& action) {
@@ -123,6 +138,7 @@ bool can_outlast(const Piece& removal, const Piece& later) {
   if (!std::ranges::all_of(removal.analysis.actions, is_recorded)) return false;
   if (later.kind == StepKind::kVerify && later.subject().is<op::Constraint, op::DropConstraint>()) return true;
   return std::ranges::all_of(removal.replacements, [&](const Piece::Replacement& replacement) {
+    if (accepts_normalized_rows(replacement) && only_normalizes(later)) return true;
     return std::ranges::all_of(later.analysis.actions,
                                [&](const Action& action) { return works_beside(replacement, action); });
   });

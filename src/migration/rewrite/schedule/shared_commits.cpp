@@ -240,6 +240,18 @@ void group_index_renames(SplitDraft& draft) {
   }
 }
 
+void group_recreated_views(SplitDraft& draft) {
+  const auto is_replaced = [](const Piece& piece) { return !piece.replacements.empty(); };
+  if (!has_shared_commits(draft) || std::ranges::none_of(draft.pieces, is_replaced)) return;
+  for (auto drop = draft.pieces.begin(); drop != draft.pieces.end(); ++drop) {
+    if (!drop->principal() || !drops(drop->subject(), ObjectKind::kView)) continue;
+    const auto again = std::find_if(drop + 1, draft.pieces.end(), [&](const Piece& piece) {
+      return piece.subject().is<op::CreateView>() && same_object(piece.subject().object, drop->subject().object);
+    });
+    if (again != draft.pieces.end() && again->stage == drop->stage) commit_together(draft.pieces, {&*drop, &*again});
+  }
+}
+
 void group_replaced_code(SplitDraft& draft) {
   const std::optional<Stage> marker = marked_stage(draft);
   if (!marker || !has_shared_commits(draft)) return;

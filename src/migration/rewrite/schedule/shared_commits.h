@@ -37,4 +37,8 @@ void group_index_renames(SplitDraft& draft);
 // Call it after hold_marked_stage(), because only the pieces that end up in the marked stage are grouped.
 void group_replaced_code(SplitDraft& draft);
 
+// A view that is created again may follow a replaced constraint of its tables, and its DROP must wait with it. Call it
+// once the stages are final.
+void group_recreated_views(SplitDraft& draft);
+
 }  // namespace syzygy::migration

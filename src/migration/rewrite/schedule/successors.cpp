@@ -1,6 +1,7 @@
 #include "migration/rewrite/schedule/successors.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "migration/rewrite/schedule/removals.h"
 #include "migration/rewrite/schedule/schedule.h"
 #include "migration/schema/protection_tracker.h"
+#include "migration/schema/unique_keys.h"
 
 namespace syzygy::migration {
 namespace {
@@ -38,18 +40,44 @@ void tie_if_exclusive(const Protection& old, const Protection& successor, Piece&
   addition.touched[shown.name] = {.object = shown, .takes_name = true};
 }
 
-// A second write could repair what the first one leaves, and NOT VALID accepts any row.
-bool validates_writes(const SplitDraft& draft, const Piece& removal, const Piece& addition) {
-  const auto is_not_valid = [](const Action& action) {
+// The statement that checks the existing rows: the addition itself, or the VALIDATE after its NOT VALID.
+std::optional<std::size_t> validation_of(const SplitDraft& draft, const Piece& addition) {
+  const Actions& added = draft.effects[addition.statement].actions;
+  const auto postponed = std::ranges::find_if(added, [](const Action& action) {
     return action.is<op::AddConstraint>() && action.get<op::AddConstraint>().not_valid;
+  });
+  if (postponed == added.end()) return addition.statement;
+  const auto validates = [&](const Action& action) {
+    return action.is<op::ValidateConstraint>() && action.part == postponed->part &&
+           same_object(action.object, postponed->object);
   };
+  for (std::size_t i = addition.statement; i < draft.effects.size(); ++i) {
+    if (!draft.effects[i].is_block && std::ranges::any_of(draft.effects[i].actions, validates)) return i;
+  }
+  return std::nullopt;
+}
+
+// A second write could repair what the first one leaves.
+bool validates_writes(const SplitDraft& draft, const Piece& removal, const Piece& addition) {
+  const std::optional<std::size_t> validation = validation_of(draft, addition);
   std::ptrdiff_t writes = 0;
-  for (std::size_t i = removal.statement; i < addition.statement; ++i) {
+  for (std::size_t i = removal.statement; i < validation.value_or(0); ++i) {
     writes += std::ranges::count_if(draft.effects[i].actions, [](const Action& action) {
       return may_change_rows(action) || has_unknown_effects(action);
     });
   }
-  return writes <= 1 && std::ranges::none_of(draft.effects[addition.statement].actions, is_not_valid);
+  return validation && writes <= 1;
+}
+
+// Rows that agree in the old key's plain columns agree in whatever is computed from some of them.
+bool is_stricter_key(const SplitDraft& draft, const Protection& old, const Piece& removal, const Piece& addition) {
+  const auto was = key_dropped_by(removal.subject(), draft.directory);
+  const auto is = key_added_by(draft.effects[addition.statement].actions.front());
+  if (!was || !is || old.family != Protection::Family::kKey || removal.analysis.actions.size() != 1 ||
+      !compares_plain_columns(*was) || !is->check.empty())
+    return false;
+  const auto is_in_old_key = [&](const std::string& column) { return column.empty() || old.uses(column); };
+  return std::ranges::all_of(is->columns, is_in_old_key) && std::ranges::all_of(is->computed_from, is_in_old_key);
 }
 
 bool is_trigger(const Piece::Replacement& replacement) {
@@ -262,7 +290,8 @@ void find_successors(SplitDraft& draft) {
       addition.adds_successor = true;
       tie_if_exclusive(succession.old.protection, successor.protection, removal, addition);
       removal.replacements.push_back({succession.old.protection, successor.protection, addition.command,
-                                      validates_writes(draft, removal, addition)});
+                                      validates_writes(draft, removal, addition),
+                                      is_stricter_key(draft, succession.old.protection, removal, addition)});
     }
   }
 }

@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 _CAUGHT_SHARE_MAX = 0.005
-_STEPS_SHARE = 0.5  # measured; the other files need no steps, or have a question that no flag answers
+_STEPS_SHARE = 0.43  # measured; the other files need no steps, or have a question that no flag answers
 _KEPT_SHARE_MIN = 0.95
 
 
