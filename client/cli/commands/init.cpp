@@ -156,6 +156,11 @@ Exit run_command(const Context& context, const InitArgs&) {
   if (!notes.empty()) notes += "\n";
   if (!exclude.empty())
     notes += "excluded, because Flyway's locations leave them out: " + sanitize_line(join_text(exclude, ", ")) + "\n";
+  if (const std::string found = preset ? "" : capture::evidence_of_alembic("."); !found.empty()) {
+    notes += sanitize_line(found) +
+             " shows that the project uses Alembic, whose migrations these settings leave out. To include them, add a "
+             "[capture] section to syzygy.toml; see docs/capture.md\n";
+  }
   if (preset && lacks_initializer(preset->tool)) notes += SYZYGY_TRY(write_initializer(preset->tool));
   const std::string evidence = sanitize_line(project->evidence);
   const std::string next =

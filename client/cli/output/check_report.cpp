@@ -182,8 +182,12 @@ std::string verdict_lines(const CheckReport& report) {
     return "this branch cannot ship in one release (pre-deploy, deploy, post-deploy): " +
            quantity(report.problems.size(), "problem") + "\n";
   }
-  if (report.before.empty() && report.after.empty())
-    return "no new migrations since " + sanitize_line(report.base) + "\n";
+  if (report.before.empty() && report.after.empty()) {
+    if (!report.has_sources_elsewhere) return "no new migrations since " + sanitize_line(report.base) + "\n";
+    return "no new captured files since " + sanitize_line(report.base) +
+           ". The tool has migrations outside this work tree, which may be uncaptured. To find those, run: syzygy "
+           "capture --check\n";
+  }
   std::string notes;
   for (const std::string& caveat : caveats(report)) notes += "\n  note         " + caveat;
   return "this branch can ship in one release (pre-deploy, deploy, post-deploy)\n  pre-deploy   " +

@@ -8,7 +8,7 @@ add_custom_command(OUTPUT ${initializer}
 
 # Compares the captured files with the code from which they were captured.
 syzygy_library(syzygy_capture_files presets.cpp rails_databases.cpp rails.cpp source_binding.cpp sources.cpp ${initializer})
-target_link_libraries(syzygy_capture_files PUBLIC syzygy_migration_source PRIVATE fmt::fmt)
+target_link_libraries(syzygy_capture_files PUBLIC syzygy_migration_source PRIVATE syzygy_migration_plan fmt::fmt)
 if(SYZYGY_PORTABLE)
   return()
 endif()

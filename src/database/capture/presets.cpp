@@ -1,10 +1,15 @@
 #include "capture/presets.h"
 
+#include <algorithm>
 #include <initializer_list>
+#include <sstream>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/join.h"
 #include "capture/rails_databases.h"
+#include "migration/plan/suggestion.h"
 #include "migration/source/text.h"
 
 namespace syzygy::capture {
@@ -18,14 +23,59 @@ std::string first_existing(const std::filesystem::path& root, std::initializer_l
   return {};
 }
 
+bool holds_other_peoples_code(const std::filesystem::path& directory) {
+  const std::string name = directory.filename().string();
+  return name.starts_with('.') || name == "node_modules" || name == "site-packages" || name == "tests" ||
+         name == "examples" || !first_existing(directory, {"pyvenv.cfg", "conda-meta"}).empty();
+}
+
+// The nearest file of that name in the project, relative to `root`; empty if there is none.
+std::string nearest_file(const std::filesystem::path& root, std::string_view name) {
+  constexpr int kDepthMax = 5;
+  std::vector<std::filesystem::path> level{""};
+  for (int depth = 0; depth <= kDepthMax; ++depth) {
+    std::ranges::sort(level);
+    for (const std::filesystem::path& directory : level) {
+      if (!first_existing(root / directory, {name}).empty()) return (directory / name).string();
+    }
+    for (const std::filesystem::path& directory : std::exchange(level, {})) {
+      std::error_code error;
+      for (const auto& entry : std::filesystem::directory_iterator(root / directory, error)) {
+        if (entry.is_directory(error) && !entry.is_symlink(error) && !holds_other_peoples_code(entry.path()))
+          level.push_back(directory / entry.path().filename());
+      }
+    }
+  }
+  return {};
+}
+
+// Alembic resolves a relative script_location in the working directory, which shows where the project runs it.
+bool runs_beside_settings(const std::filesystem::path& root, const std::filesystem::path& settings) {
+  std::istringstream lines(migration::read_bytes(root / settings).value_or(""));
+  std::string location;
+  for (std::string line; location.empty() && std::getline(lines, line);) {
+    if (line.starts_with("script_location")) std::istringstream(line.substr(line.find_first_of("=:") + 1)) >> location;
+  }
+  if (location.starts_with("%(here)s/")) return true;
+  return first_existing(root, {location + "/env.py"}).empty() &&
+         !first_existing(root / settings.parent_path(), {location + "/env.py"}).empty();
+}
+
 std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
-  const std::string settings = first_existing(root, {"alembic.ini", "migrations/alembic.ini", "alembic/alembic.ini"});
+  std::string settings = first_existing(root, {"alembic.ini", "migrations/alembic.ini", "alembic/alembic.ini"});
+  if (settings.empty()) settings = nearest_file(root, "alembic.ini");
   if (settings.empty()) return std::nullopt;
-  const bool nested = settings.contains('/');
-  // Flask-Migrate's env.py works only inside the application.
+  const std::filesystem::path directory = std::filesystem::path(settings).parent_path();
+  // Flask-Migrate's env.py works only inside the application, whose directory has the folder with both files.
   const bool flask =
-      nested && migration::read_bytes((root / settings).replace_filename("env.py")).value_or("").contains("from flask");
-  const std::string alembic = flask ? "flask db" : nested ? "alembic -c " + settings : "alembic";
+      !directory.empty() && migration::read_bytes(root / directory / "env.py").value_or("").contains("from flask");
+  const auto within = [](const std::filesystem::path& path, const std::string& command) {
+    return path.empty() ? command : "cd " + migration::shell_argument(path.string()) + " && " + command;
+  };
+  const std::string alembic = flask ? within(directory.parent_path(), "flask db")
+                              : directory.empty() || runs_beside_settings(root, settings)
+                                  ? within(directory, "alembic")
+                                  : "alembic -c " + migration::shell_argument(settings);
   return Preset{flask ? "Flask-Migrate" : "Alembic",
                 settings,
                 {.status = alembic + " current",
@@ -104,6 +154,11 @@ std::optional<Preset> detect_preset(const std::filesystem::path& root) {
     if (auto preset = detect(root)) return preset;
   }
   return std::nullopt;
+}
+
+std::string evidence_of_alembic(const std::filesystem::path& root) {
+  std::string settings = nearest_file(root, "alembic.ini");
+  return settings.empty() ? nearest_file(root, "script.py.mako") : settings;
 }
 
 bool runs_one_migration(const Tool& tool) {

@@ -16,6 +16,8 @@ struct Preset {
 };
 
 std::optional<Preset> detect_preset(const std::filesystem::path& root);
+// The file that shows a project to have Alembic's migrations, even without an alembic.ini; empty if there is none.
+std::string evidence_of_alembic(const std::filesystem::path& root);
 
 // Whether Tool::run_to has the words by which a preset runs exactly one migration. Another command may also run the
 // earlier ones, or revert the later ones.

@@ -214,6 +214,17 @@ bool runs_before(const SourceFile& source, const migration::SourceFile& captured
          });
 }
 
+bool has_sources_elsewhere(const migration::Listing& listing, const Tool& tool) {
+  std::vector<std::string> ids;
+  for (const migration::SourceFile& file : listing.files) {
+    const std::vector<migration::ToolRecord> records = records_in(file);
+    if (!records.empty() && read_source_comments(file.text).empty()) ids.push_back(records.back().id);
+  }
+  if (ids.empty()) return false;
+  const std::vector<SourceFile> files = read_source_files(tool);
+  return std::ranges::any_of(ids, [&](const std::string& id) { return own_sources(id, files).empty(); });
+}
+
 Error with_capture_advice(Error error, const migration::Listing& listing) {
   if (error.reason != "MIGRATIONS_TWO_OF_ONE_NUMBER" || !error.metadata.contains("other")) return error;
   const std::string& first = error.metadata.at("path");
@@ -225,6 +236,11 @@ Error with_capture_advice(Error error, const migration::Listing& listing) {
   error.message = "two migrations have the number " + error.metadata.at("id") + ": " + first + " and " + second +
                   ".\nA captured file depends on the migrations before it, so do not renumber it. Bring the branch up "
                   "to date, then run: syzygy capture";
+  const auto has_parent = [&](const migration::SourceFile& file) {
+    const auto replaces = [](const migration::ToolRecord& record) { return !record.replaces.empty(); };
+    return is_one_of_them(file) && std::ranges::any_of(records_in(file), replaces);
+  };
+  if (std::ranges::any_of(listing.files, has_parent)) error.message.append("\n").append(migration::kHotfixOfChain);
   return error;
 }
 

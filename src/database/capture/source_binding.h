@@ -73,6 +73,9 @@ std::vector<SourceFile> uncaptured_sources(const migration::Listing& listing, co
 // Whether the tool runs that migration before the one of the captured file, as far as their names show it.
 bool runs_before(const SourceFile& source, const migration::SourceFile& captured);
 
+// Whether a captured migration has no code in the work tree, as one of an installed package.
+bool has_sources_elsewhere(const migration::Listing& listing, const Tool& tool);
+
 // An error of read_listing(). If captured files share a number, it advises `capture` instead of renumbering.
 Error with_capture_advice(Error error, const migration::Listing& listing);
 

@@ -219,9 +219,11 @@ std::optional<Error> refuses_unknown_head(const Snapshot& snapshot, const std::v
   const StepStates states(snapshot);
   for (const KnownStep& step : directory) {
     if (step.captured.records.empty() || states.is_applied(step.id) || states.is_recorded_ahead(step.id)) continue;
-    return unknown_version(*snapshot.captured, *listed.unknown(),
-                           "The tool may therefore have applied " + step.id.value +
-                               " too. Use the directory of the release that has that migration, or run syzygy capture.")
+    return unknown_version(
+               *snapshot.captured, *listed.unknown(),
+               "The tool may therefore have applied " + step.id.value +
+                   " too. Use the directory of the release that has that migration, or run syzygy capture." +
+                   (step.captured.records.back().replaces.empty() ? "" : "\n" + std::string(migration::kHotfixOfChain)))
         .error();
   }
   return std::nullopt;

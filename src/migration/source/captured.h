@@ -55,4 +55,11 @@ std::string markers_of(const Captured& captured);
 // As SQL spells it, quoted only if necessary.
 std::string to_string(const ToolTable& table);
 
+// For a tool whose records replace each other, as Alembic's do.
+inline constexpr std::string_view kHotfixOfChain =
+    "A hotfix of an older release cannot have its own revision, because Alembic refuses a database whose revision it "
+    "lacks. Add the revision to the newest deployed release instead, with that release's latest revision as its "
+    "down_revision, and apply it with that release's migrate --pre-deploy. All regions share the database, so then "
+    "ship the hotfix's code without a migration.";
+
 }  // namespace syzygy::migration

@@ -346,6 +346,7 @@ Attempt<CheckReport> check_branch(const Context& context, const CheckOptions& ar
   report.extends_tool_history = extends_tool_history(config, files, listing);
   add_outdated_captures(config, files, listing, report.problems);
   add_uncaptured(config, report.base, listing, report.problems);
+  report.has_sources_elsewhere = !config.tool.run.empty() && capture::has_sources_elsewhere(listing, config.tool);
   if (!migrations) {
     report.problems.push_back(problem_of(capture::with_capture_advice(migrations.error(), listing)));
     return report;

@@ -47,7 +47,8 @@ struct CheckReport {
   bool is_judged = false;                    // false if a problem has stopped the check before the verdict
   std::vector<std::string> tool_step_order;  // how its tool steps tie this release to the previous and the next one
   std::vector<StoppedFile> stopped;
-  std::string wait_during_hold;  // the merged post-deploy steps that it cannot pass; empty if there are none
+  std::string wait_during_hold;        // the merged post-deploy steps that it cannot pass; empty if there are none
+  bool has_sources_elsewhere = false;  // so it cannot see the migration tool's new migrations
 };
 
 // Whether a report sums the finding up in one line: a new foreign key or enum value, which old code does not know.

@@ -104,7 +104,7 @@ class Sources(AlembicTest):
         self.commit(project)
         self.git(project, "checkout", "feature")
         # The source of the base's new file is not in this work tree.
-        self.ends(65, project.syzygy("check"), "do not renumber it", "1 problem")
+        self.ends(65, project.syzygy("check"), "do not renumber it", "A hotfix of an older release", "1 problem")
 
         self.git(project, "rebase", "main")
         (mine,) = project.files("*coupon*")
@@ -166,6 +166,30 @@ class Application(AlembicTest):
         self.assertIn("began with postgresql://", self.capture(project, code=65).err)
         self.capture(project, database="postgresql+psycopg://")
         self.ends(0, project.syzygy("migrate", "--local", "--database", database, database="postgresql+psycopg://"), "3 applied")
+
+    def test_init_finds_nested_settings_and_never_overlooks_alembic(self) -> None:
+        project = self.project(Alembic, "accounts")
+        (project.root / "syzygy.toml").unlink()
+        backend = project.root / "services/backend"
+        backend.mkdir(parents=True)
+        for name in ("alembic", "alembic.ini"):
+            (project.root / name).rename(backend / name)
+        self.ends(0, project.syzygy("init"), "services/backend/alembic.ini")
+        self.assertIn('run = "cd services/backend && alembic upgrade heads"', (project.root / "syzygy.toml").read_text())
+        self.capture(project)
+
+        (project.root / "syzygy.toml").unlink()
+        self.ends(0, project.syzygy("init"), "the project uses Alembic")  # although it has a directory of SQL files now
+
+    def test_check_does_not_vouch_for_the_migrations_of_a_package(self) -> None:
+        project = self.project(Alembic, "accounts")
+        self.capture(project)
+        self.merge(project)
+        self.ends(0, project.syzygy("check"), "no new migrations")
+        source_of(project, 1).unlink()
+        without_hash(*project.files("*accounts*"))
+        self.git(project, "commit", "-am", "package")
+        self.ends(0, project.syzygy("check", "--base", "HEAD"), "may be uncaptured", "syzygy capture --check")
 
     def test_init_finds_settings_beside_the_migrations(self) -> None:
         for environment, command in (("", "alembic -c migrations/alembic.ini"), ("from flask import current_app", "flask db")):
