@@ -14,6 +14,8 @@
 namespace syzygy {
 namespace {
 
+constexpr Duration kDaemonStartsWithin{2'000};  // until then, a refused connection is no news
+
 using namespace happening;  // NOLINT(google-build-using-namespace): its names are this file's subject
 
 constexpr Duration kRereadApart{1'000};  // many visits at once cause only one reread
@@ -288,7 +290,9 @@ std::optional<Happening> Session::Impl::join_failed(Failed why) {
   if (pause == Duration{0}) return go_on_joining();
   // Every endpoint has failed.
   Error cause = link().store_trouble().value_or(std::move(why.error));
-  if (may_go_unheard() || !note_lost_contact(cause)) return std::nullopt;
+  const Duration grace = std::min(kDaemonStartsWithin, client_->options().connect_timeout / 4);
+  const bool may_be_starting = !ever_joined_ && !is_store_trouble(cause) && BootClock::now() < plus(join_began_, grace);
+  if (may_be_starting || may_go_unheard() || !note_lost_contact(cause)) return std::nullopt;
   return ContactLost{std::move(cause), false};
 }
 

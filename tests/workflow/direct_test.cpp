@@ -1,4 +1,5 @@
 // Runs without a daemon, and the check before an instance starts, on a SQLite file.
+#include "tests/support/held_port.h"
 #include "tests/workflow/project.h"
 #include "workflow/release/start_check.h"
 
@@ -6,7 +7,11 @@ namespace syzygy::workflow {
 namespace {
 
 Attempt<void> start(const Context& context, const StartOptions& options = {}) {
-  return StartCheck(context, options, nullptr, read_migrations(context).value()).await_migrations();
+  const test::HeldPort refusing;
+  ClientOptions without_daemon;
+  without_daemon.endpoints = {{"127.0.0.1", refusing.port()}};
+  const auto client = Client::open(std::move(without_daemon)).value();
+  return StartCheck(context, options, *client, read_migrations(context).value()).await_migrations();
 }
 
 TEST_F(WithoutDaemon, AppliesOnceAndReportsEachStep) {

@@ -175,7 +175,12 @@ Rollout rollout_of(const Config& config, bool deployed, const v1::Target& target
   const std::vector<std::string> live = live_releases(target, config.party);
   // Without --deployed, this may only remove migrations from the region's vote. The daemon sees to that.
   if (!barred && std::ranges::count(live, config.release) > 0) return {true, ""};
-  if (!deployed && known != nullptr && known->needs_deployed()) return {true, needs_deployed_text(config)};
+  if (!deployed && known != nullptr && known->needs_deployed()) {
+    const bool has_voted = !barred && has_current_vote(target, *known) && known->vote_release() == config.release &&
+                           is_latest_pipeline(config, known);
+    return {true, has_voted ? escape_controls(config.party + " has already voted for " + config.release)
+                            : needs_deployed_text(config)};
+  }
   if (barred) return {true, barred_text(config)};
   if (deployed && !config.release.empty()) {
     return {true, is_latest_pipeline(config, known) ? "" : superseded_text(config, *known)};

@@ -12,7 +12,9 @@ FIRST_RELEASE = """\
 mkdir migrations && echo 'CREATE TABLE users (id int, email text);' > migrations/0001_users.sql
 export SYZYGY_REGION=eu SYZYGY_RELEASE=v1
 syzygy migrate --quorum 1
+git init -q -b main && git add migrations syzygy.toml && git -c user.name=test -c user.email=test@example.com commit -qm v1
 """
+CHECK = "syzygy check --strict > verdict 2>&1 && ! grep -q warning verdict || exit 1\n"
 FUNCTIONS = """\
 has_email() { psql "$DATABASE_URL" -c 'SELECT email FROM users' > /dev/null 2>&1; }
 until_status() { until syzygy status | grep -q "$1"; do sleep 0.1; done; }
@@ -43,8 +45,8 @@ class Quorum(ExampleTest):
         self.postgres.create_database(self.database)
         self.url = self.postgres.url_of(self.database)
         (self.daemon,) = examples("Start the daemon")
-        self.settings, phone, email, pre_deploy, added, self.post_deploy, self.dropped = examples("Migrate before and after the deployment")
-        self.before_deployment = [phone, email, sh("export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"), added]
+        self.settings, table, email, pre_deploy, added, self.post_deploy, self.dropped = examples("Migrate before and after the deployment")
+        self.before_deployment = [table, email, sh(CHECK, "export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"), added]
 
     def follow_with(self, store, *blocks):
         ports = {port: str(free_port()) for port in ("7410", "7411", "7420", "7421")}
@@ -76,7 +78,7 @@ done
             sh(started_in("ap", self.post_deploy), "until_status 'release gate'\nhas_email\nkill $(cat ap/app.pid)\nfinish\n"),
             self.dropped,
         )
-        self.assertEqual(self.columns(), ["id", "phone"])
+        self.assertEqual(self.columns(), ["id"])
 
     def test_a_dropped_column_and_a_deleted_row_can_be_restored(self):
         rows = """\
@@ -98,7 +100,7 @@ printf -- '-- syzygy:stage post_deploy\\nDELETE FROM users WHERE id = 2;\\n' > m
         other_text = "mkdir other && cp -r migrations syzygy.toml other && echo 'DROP TABLE users;' > other/migrations/0003_email.sql\n"
         waits = sh(other_text, started_in("us", sh("cd other; exec ", self.post_deploy.content)), "until_status '1 of 3'\n")
         self.follow_with(redis.url, *self.before_deployment, alone, exit_81, waits, differing, exit_82, sh("kill ${pipelines[0]}\n"))
-        self.assertEqual(self.columns(), ["id", "email", "phone"])
+        self.assertEqual(self.columns(), ["id", "email"])
 
 
 if __name__ == "__main__":

@@ -31,7 +31,8 @@ def rollout_of(view: Message, party: str, release: str, deployed: bool = False) 
     barred = release in region.get("barredReleases", [])
     # Without --deployed, a run beside its release may only remove migrations from the region's vote. The daemon sees to that.
     if region.get("needsDeployed") and not deployed and (barred or release not in live):
-        return Rollout(True, _needs_deployed(party, release))
+        is_counted = _has_current_vote(view, region) and region.get("voteRelease") == release and _is_latest_pipeline(region, release)
+        return Rollout(True, f"{party} has already voted for {release}" if is_counted and not barred else _needs_deployed(party, release))
     if barred:
         return Rollout(
             True,
