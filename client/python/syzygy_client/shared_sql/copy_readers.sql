@@ -5,6 +5,7 @@
 -- The description lists as "withheld" the roles from which a review has revoked the copy. A later review grants it back if they qualify again.
 
 --- possible readers
+-- Never select * from it: the guards of stored steps would take that, before a UNION, for the use of a table's columns by position.
 -- For FROM. The OID 0 is PUBLIC. A role may have its privileges from several groups, so the grantees of a table alone would not do.
 (select 0::oid, false union all select oid, rolbypassrls from pg_roles where not rolsuper and rolname !~ '^pg_') roles (role_id, bypasses)
 
@@ -65,7 +66,7 @@ declare
 begin
   if exists (select from pg_class, aclexplode(relacl) where oid = shared and grantee <> relowner) then
     described := {description of shared};
-    readers := array(select role_id from (select * from {possible readers} where has_table_privilege(role_id, shared, 'select') offset 0) so_far
+    readers := array(select role_id from (select role_id, bypasses from {possible readers} where has_table_privilege(role_id, shared, 'select') offset 0) so_far
       where {role reads sources});
     {set readers};
   end if;
@@ -76,7 +77,7 @@ end
 declare
   entitled oid[] := array(select role_id from {possible readers}
     where has_table_privilege(role_id, shared, 'select') or described -> 'withheld' ? {role name});
-  readers oid[] := array(select role_id from (select * from {possible readers} where role_id = any (entitled) and role_id <> all (leaving) offset 0) so_far
+  readers oid[] := array(select role_id from (select role_id, bypasses from {possible readers} where role_id = any (entitled) and role_id <> all (leaving) offset 0) so_far
     where {role reads sources});
   withheld jsonb;
   outer_timeout text := current_setting('lock_timeout');
