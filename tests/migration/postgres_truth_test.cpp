@@ -209,7 +209,7 @@ TEST(PostgresTruth, WhatCannotRunInATransaction) {
   }
 }
 
-// Of each name the least steady of what the server has; a name that it lacks is of an extension, or of a newer one.
+// No name is listed as steadier than the server has it. One that it lacks is of an extension, or of another version.
 TEST(PostgresTruth, ItsFunctionsChangeAsListed) {
   for (const Volatility one : {Volatility::kImmutable, Volatility::kStable, Volatility::kVolatile}) {
     std::string names;
@@ -222,11 +222,14 @@ TEST(PostgresTruth, ItsFunctionsChangeAsListed) {
                   database(),
                   "SELECT string_agg(name, ' ') FROM unnest(ARRAY[" + names +
                       "]) name WHERE coalesce((SELECT max(position(provolatile::text IN 'isv') - 1) FROM pg_proc WHERE "
-                      "proname = name AND pronamespace = 'pg_catalog'::regnamespace), 2) <> " +
+                      "proname = name AND pronamespace = 'pg_catalog'::regnamespace), 0) > " +
                       grade),
               "")
         << grade;
   }
+  EXPECT_EQ(volatility_of("pg_trigger_depth"), Volatility::kStable);
+  EXPECT_EQ(volatility_of("regexp_count"), Volatility::kImmutable);
+  EXPECT_EQ(volatility_of("table_to_xml"), std::nullopt);  // it reads rows
   EXPECT_EQ(volatility_of("generate_ulid"), std::nullopt);
 }
 

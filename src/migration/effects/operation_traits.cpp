@@ -1,5 +1,7 @@
 #include "migration/effects/operation_traits.h"
 
+#include <algorithm>
+
 #include "migration/sql/visit.h"
 
 namespace syzygy::migration {
@@ -46,6 +48,13 @@ OperationTraits traits_of_operation(const Action& action) {
 }  // namespace
 
 bool runs_unknown_code(const Action& action) { return traits_of_operation(action).runs_unknown_code; }
+
+bool converts_in_place(const Action& action) {
+  const auto* const update = action.as<op::Update>();
+  return update != nullptr && std::ranges::any_of(update->assigned, [&](const std::string& column) {
+           return column != update->fills_nulls && std::ranges::count(update->inputs, column) > 0;
+         });
+}
 
 bool may_change_rows(const Action& action) { return traits_of_operation(action).changes_rows; }
 

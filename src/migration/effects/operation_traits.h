@@ -24,4 +24,7 @@ bool may_read_rows(const Action& action);
 // Whether it runs unknown code, or changes what later statements do, as DISABLE TRIGGER and CREATE RULE do.
 bool has_unknown_effects(const Action& action);
 
+// An UPDATE that replaces a column's values depending on what they are, other than NULL.
+bool converts_in_place(const Action& action);
+
 }  // namespace syzygy::migration

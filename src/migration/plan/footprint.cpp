@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <string_view>
 #include <unordered_set>
+#include <utility>
 
 #include "base/text.h"
+#include "migration/effects/operation_traits.h"
 #include "migration/sql/builtins.h"
 #include "migration/sql/generated/column_guard_text.h"
 #include "migration/sql/generated/split_output.h"
@@ -96,9 +98,10 @@ bool is_on_split_helper(const Action& action) {
 
 class Tracks {
  public:
-  // `detail` is nullopt for footprint_of(), which released plan hashes depend on.
-  explicit Tracks(const Schema& before, std::optional<FootprintDetail> detail = std::nullopt)
-      : before_(before), detail_(detail), exact_(detail > FootprintDetail::kTables) {}
+  // `detail` is nullopt for footprint_of(), which released plan hashes depend on. `whole` is null wherever they do.
+  explicit Tracks(const Schema& before, std::optional<FootprintDetail> detail = std::nullopt,
+                  const Surroundings* whole = nullptr)
+      : before_(before), detail_(detail), exact_(detail > FootprintDetail::kTables), whole_(whole) {}
 
   Footprint footprint;
 
@@ -111,6 +114,9 @@ class Tracks {
     if (reads && !text.empty() && !analysis.actions.front().is<op::Insert>()) named_ = columns_named_by(text);
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
     reads_only_named_ = exact_ && named_ && hides_no_columns(analysis);
+    find_keyed_rows(analysis, text);
+    if (whole_ == nullptr && !analysis.rare_builtins.empty())
+      note_opaque(Action(op::Call{}, {ObjectKind::kFunction, "", analysis.rare_builtins.front()}));
     for (const Action& action : analysis.actions) follow(action);
     for (const Action& action : analysis.actions) {
       if (action.is<op::ReadInBody>()) need_rows(action.object);  // now, not when a routine is called
@@ -127,6 +133,7 @@ class Tracks {
   // A statement that split wrote. `block` is its text if it is a DO block, and otherwise empty.
   void follow_split(const Analysis& analysis, std::string_view block) {
     is_of_split_ = true;
+    keyed_.clear();
     named_ = exact_ ? columns_in_block(block) : std::nullopt;
     if (named_ && named_->size() * analysis.names.size() > kColumnMarksMax) named_.reset();
     reads_only_named_ = named_.has_value();
@@ -183,9 +190,23 @@ class Tracks {
     // An unqualified name is in `public` if the directory created it. Otherwise the session may resolve it elsewhere.
     const std::string schema = of.schema.empty() && before_.exists(of) ? "public" : of.schema;
     const bool needed = &marks == &footprint.needs;
-    if (!seen_.insert((needed ? 'n' : 'c') + what + '\n' + schema).second) return;
-    marks.push_back({std::move(what), schema, of});
+    const bool is_of_rows = aspect == kRows || aspect == kValues || aspect == kSomeValues;
+    const auto* const rows = is_of_rows ? look_up(keyed_, key_of(of)) : nullptr;
+    if (rows == nullptr && !seen_.insert((needed ? 'n' : 'c') + what + '\n' + schema).second) return;
+    marks.push_back({std::move(what), schema, of, rows != nullptr ? *rows : nullptr});
   }
+
+  void find_keyed_rows(const Analysis& analysis, std::string_view text) {
+    keyed_.clear();
+    if (whole_ == nullptr || whole_->may_tie_rows || detail_.value_or(FootprintDetail::kRows) != FootprintDetail::kRows)
+      return;
+    for (const ObjectName& name : analysis.names) {
+      if (name.kind != ObjectKind::kTable || whole_->reshaped.contains(name.name)) continue;
+      if (auto rows = keyed_rows_of(before_, name, text, analysis))
+        keyed_[key_of(name)] = std::make_shared<const KeyedRows>(std::move(*rows));
+    }
+  }
+
   static void mark_any(std::vector<Footprint::Mark>& marks, std::string_view what) {
     marks.push_back({std::string(what), "", {}});
   }
@@ -211,7 +232,7 @@ class Tracks {
   [[nodiscard]] bool hides_no_columns(const Analysis& analysis) const {
     const auto is_own = [](const KnownTrigger* trigger) { return is_split_helper(trigger->name); };
     const auto fires_code = [&](const Action& action) {
-      return action.is<op::Write>() && !(detail_ == FootprintDetail::kColumns &&
+      return action.is<op::Write>() && !(detail_ >= FootprintDetail::kColumns &&
                                          std::ranges::all_of(before_.triggers().of(action.object), is_own));
     };
     const auto is_function = [&](const std::string& word) { return before_.exists({ObjectKind::kFunction, "", word}); };
@@ -295,7 +316,9 @@ class Tracks {
     const KnownTable* known = before_.table(table);
     if (known == nullptr || !seen_.insert('r' + key_of(table)).second) return;
     for (const auto& [name, column] : known->columns) need(kOther, type_named(column.type));
+    const auto keyed = std::exchange(keyed_, {});  // a foreign key reads other rows than the statement names
     for (const auto& [name, constraint] : known->constraints) need(kRows, constraint.other);
+    keyed_ = keyed;
   }
 
   // The columns of INCLUDE, of a column privilege, or of a new column's CHECK.
@@ -352,15 +375,25 @@ class Tracks {
     if (kind == ConstraintKind::kPrimaryKey) change(kKeys, table, kPrimaryKey);
   }
 
+  void note_opaque(const Action& action) {
+    std::string why = why_opaque(action);
+    if (why.empty()) return;
+    const bool provides = creates_new(action) && action.object.kind != ObjectKind::kOther;
+    if (footprint.opaque.empty() || (footprint.only_provides && !provides)) footprint.opaque = std::move(why);
+    footprint.only_provides = footprint.only_provides && provides;
+    if (action.object.kind == ObjectKind::kExtension) mark_any(footprint.needs, kFreeNames);
+  }
+
+  // Defining a routine calls nothing.
+  void follow_body(const Action& part) {
+    if (part.is<op::Call>() && whole_ != nullptr && !whole_->runs_queries) return need(kOther, part.object);
+    follow(part);
+  }
+
   void follow(const Action& action) {
     if (action.temporary) return;
     const ObjectName& object = action.object;
-    if (std::string why = why_opaque(action); !why.empty()) {
-      const bool provides = creates_new(action) && object.kind != ObjectKind::kOther;
-      if (footprint.opaque.empty() || (footprint.only_provides && !provides)) footprint.opaque = std::move(why);
-      footprint.only_provides = footprint.only_provides && provides;
-      if (object.kind == ObjectKind::kExtension) mark_any(footprint.needs, kFreeNames);
-    }
+    note_opaque(action);
     if (action.is<op::ReadInBody>()) {
       need(kItself, object);
       for (const std::string& word : action.get<op::ReadInBody>().words) need(kColumn, object, word);
@@ -383,7 +416,7 @@ class Tracks {
       if (action.is<op::RenameObject>()) {
         change(kOther, name_after(action));
       }
-      for (const Action& part : parts_of(action)) follow(part);
+      for (const Action& part : parts_of(action)) follow_body(part);
       return;
     }
     if (!action.on.name.empty() && object.kind != ObjectKind::kIndex) {  // a trigger, policy, rule or privilege
@@ -601,6 +634,8 @@ class Tracks {
   const Schema& before_;
   std::optional<FootprintDetail> detail_;
   bool exact_;  // it tells keys and columns apart
+  const Surroundings* whole_;
+  std::map<std::string, std::shared_ptr<const KeyedRows>, std::less<>> keyed_;  // of the current statement, by key_of()
   std::unordered_set<std::string> seen_;
   std::unordered_set<std::string> lost_key_;       // the tables that may have lost a key so far, by key_of()
   std::optional<std::vector<std::string>> named_;  // columns_named_by() the current statement
@@ -618,6 +653,18 @@ std::string why(const std::string& what, const ObjectName& shown) {
 }
 
 }  // namespace
+
+Surroundings::Surroundings(const std::vector<Analysis>& migration) {
+  for (const Analysis& analysis : migration) {
+    for (const Action& action : analysis.actions) {
+      runs_queries = runs_queries || may_read_rows(action);
+      may_tie_rows = may_tie_rows || runs_unknown_code(action) || action.is<op::CreateTrigger, op::CreateRule>();
+      if (action.is<op::Write, op::Select>()) continue;
+      reshaped.insert({action.object.name, action.on.name, action.other.name});
+      for (const Action& part : parts_of(action)) reshaped.insert(part.other.name);
+    }
+  }
+}
 
 Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before) {
@@ -640,10 +687,19 @@ Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements
   return std::move(tracks.footprint);
 }
 
+Footprint piece_footprint_of(Dialect dialect, const Statement& statement, const Analysis& analysis,
+                             const Schema& before, const Surroundings& whole) {
+  if (dialect != Dialect::kPostgres) return footprint_of(dialect, {statement}, {analysis}, before);
+  Tracks tracks(before, std::nullopt, &whole);
+  tracks.follow(analysis, statement.text);
+  return std::move(tracks.footprint);
+}
+
 Footprint file_footprint_of(Dialect dialect, const std::vector<Statement>& statements,
                             const std::vector<Analysis>& analyses, const Schema& before, FootprintDetail detail) {
   if (dialect != Dialect::kPostgres) return footprint_of(dialect, statements, analyses, before);
-  Tracks tracks(before, detail);
+  const Surroundings whole(analyses);
+  Tracks tracks(before, detail, detail == FootprintDetail::kTables ? nullptr : &whole);
   for (std::size_t i = 0; i < analyses.size(); ++i) {
     const std::string& text = statements[i].text;
     if (is_split_block(text)) {
@@ -691,10 +747,10 @@ Footprint renames_in(const std::vector<Analysis>& analyses) {
 }
 
 void Footprints::add(Marked& to, const Footprint::Mark& mark, std::size_t number) const {
-  const Entry entry{count_, number, mark.shown};
   auto& schemas = to[mark.what];
-  schemas.try_emplace(mark.schema, entry);
-  schemas.try_emplace("*", entry);
+  for (std::vector<Entry>* entries : {&schemas[mark.schema], &schemas["*"]}) {
+    if (entries->empty() || entries->back().rows) entries->push_back({count_, number, mark.shown, mark.rows});
+  }
 }
 
 void Footprints::add(std::size_t number, const Footprint& footprint) {
@@ -710,8 +766,12 @@ void Footprints::look(const Marked& among, const Footprint::Mark& mark, std::opt
   const auto found = among.find(mark.what);
   if (found == among.end()) return;
   const auto take = [&](const std::string& schema) {
-    const auto entry = found->second.find(schema);
-    if (entry != found->second.end() && (!best || entry->second.order < best->order)) best = entry->second;
+    const auto entries = found->second.find(schema);
+    if (entries == found->second.end()) return;
+    const auto entry = std::ranges::find_if(entries->second, [&](const Entry& earlier) {
+      return !earlier.rows || !mark.rows || !are_disjoint(*earlier.rows, *mark.rows);
+    });
+    if (entry != entries->second.end() && (!best || entry->order < best->order)) best = *entry;
   };
   if (mark.schema.empty()) return take("*");
   take(mark.schema);

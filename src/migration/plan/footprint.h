@@ -9,11 +9,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "migration/schema/keyed_rows.h"
 #include "migration/schema/schema.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/dialect.h"
@@ -26,6 +29,7 @@ struct Footprint {
     std::string what;    // the name, and which aspect of it
     std::string schema;  // empty: may be any
     ObjectName shown;
+    std::shared_ptr<const KeyedRows> rows = {};  // the only ones that it concerns; null: any
   };
   std::string opaque;         // why its effects are unknown; empty if they are known
   bool only_provides = true;  // a new schema, role or extension: needs nothing earlier
@@ -33,15 +37,29 @@ struct Footprint {
   std::vector<Mark> changes;
 };
 
+// What a migration does besides one of its statements, which the schema before it does not show.
+struct Surroundings {
+  explicit Surroundings(const std::vector<Analysis>& migration);
+
+  bool runs_queries = false;       // which may call a routine that it defines
+  bool may_tie_rows = false;       // by a trigger, a rule, or code
+  std::set<std::string> reshaped;  // the names of the tables whose keys or columns it may change
+};
+
 // `before` is the schema before the migration.
 Footprint footprint_of(Dialect dialect, const std::vector<Statement>& statements, const std::vector<Analysis>& analyses,
                        const Schema& before);
+
+// The same for a part of the migration `whole`. It tells rows apart, and knows that defining a routine calls nothing.
+Footprint piece_footprint_of(Dialect dialect, const Statement& statement, const Analysis& analysis,
+                             const Schema& before, const Surroundings& whole);
 
 // What file_footprint_of() tells apart. Each finds fewer conflicts than the one before, and none that is new.
 enum class FootprintDetail : std::uint8_t {
   kTables,   // as in 0.7.0; does not mix with the others
   kKeys,     // a table's keys, and the columns that queries read
   kColumns,  // also the columns that an UPDATE sets. REQUIRES: no migration so far hides_triggers().
+  kRows,     // also rows with constant keys. REQUIRES: the same, and no statement stands for others.
 };
 
 // Like footprint_of(), but what split wrote touches only its table and the columns that it names: its guards only read
@@ -74,9 +92,11 @@ class Footprints {
     std::size_t order = 0;
     std::size_t number = 0;
     ObjectName shown;
+    std::shared_ptr<const KeyedRows> rows = {};
   };
-  // mark -> schema -> first footprint with that mark. The schema "*" holds the first in any schema.
-  using Marked = std::map<std::string, std::map<std::string, Entry>>;
+  // mark -> schema -> the footprints with that mark, up to the first that concerns any row. The schema "*" holds those
+  // in any schema.
+  using Marked = std::map<std::string, std::map<std::string, std::vector<Entry>>>;
   void add(Marked& to, const Footprint::Mark& mark, std::size_t number) const;
   static void look(const Marked& among, const Footprint::Mark& mark, std::optional<Entry>& best);
 

@@ -31,7 +31,8 @@ class ForwardPlanner {
   Result<void> plan(const std::vector<AppliedStep>& applied) {
     note_backfills(applied);
     const auto count = SYZYGY_TRY(count_in_range());
-    auto placed = place_first(count);
+    const auto is_own = [](const AppliedStep& step) { return step.stage.has_value(); };
+    auto placed = place_first(count, std::ranges::any_of(applied, is_own));
     result_.plan.stage = stage_;
     return placed;
   }
@@ -86,7 +87,8 @@ class ForwardPlanner {
     PlanStage stage = PlanStage::kAll;  // whose rules decide whether it is deferred
   };
 
-  Result<void> place_first(std::size_t count) {
+  // `has_own_history`: Syzygy has applied a migration here, rather than adopted it.
+  Result<void> place_first(std::size_t count, bool has_own_history) {
     StageDecider stages(migrations_, request_, history_.begins_with(count), stage_ != PlanStage::kAll || may_wait_);
     std::vector<Pending> all;
     all.reserve(count);
@@ -103,7 +105,7 @@ class ForwardPlanner {
     Blocked blocked;
     StageQuestion question{.asked = request_.stage};  // covers all files, so that they can be fixed together
     std::optional<Error> refused;                     // the first dependency on a deferred migration
-    bool is_tool_out_of_turn = false;
+    bool has_waiting_drops = false;
     for (Pending& pending : all) {
       const Migration& migration = *pending.migration;
       SYZYGY_TRY(history_.check_order(migration, pending.decision));
@@ -114,15 +116,16 @@ class ForwardPlanner {
             place(pending, std::span(all).subspan(static_cast<std::size_t>(&pending - all.data()) + 1), blocked);
         if (placed) continue;
         if (!refused) refused = std::move(placed.error());
-        is_tool_out_of_turn = is_tool_out_of_turn || first_tied_by_tool(migration, blocked) != nullptr;
+        has_waiting_drops = has_waiting_drops || first_tied_by_tool(migration, blocked) != nullptr;
       }
+      has_waiting_drops = has_waiting_drops || (has_own_history && !blocked.in_order.empty());
       // stages_after would resolve this migration and all earlier ones. Continue as if it had.
       if (!migration.repeatable) question.settled_after = migration_id(migration.id);
       blocked = {};
       closed_.clear();
     }
-    // That happens between current releases, whose drops stages_after would apply under old code.
-    if (is_tool_out_of_turn) question.settled_after = {};
+    // They are of current releases, and stages_after would apply them under old code.
+    if (has_waiting_drops) question.settled_after = {};
     if (!question.about.empty())
       return std::unexpected(request_.for_author ? question.ask_author() : question.ask(request_.command_flags));
     if (!refused) return {};

@@ -32,7 +32,7 @@ StageDecision StageDecider::decide(const Migration& migration, Read& read) {
   qualify(request_.dialect, read.analyses, schema_);
   if (needs_footprints_) {
     if (hides_triggers(read.statements, named)) knows_triggers_ = false;
-    read.footprint = file_footprint_of(request_.dialect, read.statements, named, schema_, footprint_detail());
+    read.footprint = deciding_footprint(read, named);
     read.wide_footprint = footprint_of(request_.dialect, read.statements, named, schema_);
   }
   // A replaced baseline needs no stage.
@@ -41,6 +41,21 @@ StageDecision StageDecider::decide(const Migration& migration, Read& read) {
   const auto said =
       classify(analyses, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
   return decide_stage(migration, migration.up, read.statements, analyses, said, request_.stages, read.times);
+}
+
+// Statements that share an analysis differ in their keys, so rows are told apart only if all are read.
+Footprint StageDecider::deciding_footprint(const Read& read, const std::vector<Analysis>& named) const {
+  constexpr std::size_t kKeyedStatementsMax = 500;
+  const FootprintDetail detail = footprint_detail();
+  if (detail != FootprintDetail::kColumns || read.count() > kKeyedStatementsMax)
+    return file_footprint_of(request_.dialect, read.statements, named, schema_, detail);
+  std::vector<Statement> statements;
+  std::vector<Analysis> analyses;
+  read.for_each([&](const Statement& statement, std::size_t kept) {
+    statements.push_back(statement);
+    analyses.push_back(named[kept]);
+  });
+  return file_footprint_of(request_.dialect, statements, analyses, schema_, FootprintDetail::kRows);
 }
 
 FootprintDetail StageDecider::footprint_detail() const {

@@ -37,6 +37,7 @@ class StageDecider {
 
  private:
   void replay(const Migration& earlier);
+  [[nodiscard]] Footprint deciding_footprint(const Read& read, const std::vector<Analysis>& named) const;
   [[nodiscard]] FootprintDetail footprint_detail() const;
   [[nodiscard]] const std::vector<Analysis>& classified(const Migration& migration, const Read& read);
 

@@ -6,7 +6,7 @@ syzygy_library(syzygy_migration_rewrite context.cpp draft.cpp missing_steps.cpp 
   # Choose: the recipes for several statements
   patterns/absent_drops.cpp patterns/conditional_additions.cpp patterns/disabled_triggers.cpp patterns/enum_replacement.cpp
   patterns/guarded_blocks.cpp patterns/kept_keys.cpp patterns/late_definitions.cpp patterns/no_ops.cpp patterns/postponed_renames.cpp
-  patterns/recreated_indexes.cpp patterns/replaced_indexes.cpp
+  patterns/recreated_indexes.cpp patterns/replaced_indexes.cpp patterns/view_index_drops.cpp
   # Rewrite: one recipe per file
   recipes/add_column.cpp recipes/add_constraint.cpp recipes/add_key.cpp recipes/change_type.cpp recipes/change_type_in_place.cpp
   recipes/clean_rows.cpp recipes/create_index.cpp recipes/drop_column.cpp recipes/drop_default.cpp recipes/drop_index.cpp

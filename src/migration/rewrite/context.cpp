@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/rewrite/pieces/both_stages.h"
 #include "migration/schema/replay.h"
 #include "migration/source/formats.h"
@@ -48,8 +49,9 @@ std::unexpected<Error> Context::ask_for_stage(const std::string& why) const {
     stages.front().words =
         "if old code tolerates the change, and its later writes may be missed, run the statement pre-deploy";
   }
-  return ask("this statement " + why, "Should this statement run before or after the deployment?",
-             with_both_stages(*this, std::move(stages)));
+  stages = with_both_stages(*this, std::move(stages));
+  if (std::ranges::any_of(analysis.actions, converts_in_place)) stages.push_back(several_releases_fix());
+  return ask("this statement " + why, "Should this statement run before or after the deployment?", std::move(stages));
 }
 
 std::string Context::name_of_table(const ObjectName& table) const {

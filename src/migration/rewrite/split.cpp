@@ -227,12 +227,13 @@ class Splitter {
 
   // Orders the pieces, and groups them into files.
   Result<void> schedule_pieces() {
+    const Surroundings whole(draft_.effects);
     for (Piece& piece : draft_.pieces) {
       // Without its text a statement needs all columns, so a COMMENT follows any change to its table.
       const bool follows =
           piece.neutral() && draft_.options.dialect == Dialect::kPostgres && !piece.subject().is<op::View>();
       const Statement written{.text = follows ? "" : piece.sql, .offset = 0, .place = {}, .comments = {}};
-      piece.footprint = footprint_of(draft_.options.dialect, {written}, {piece.analysis}, draft_.directory);
+      piece.footprint = piece_footprint_of(draft_.options.dialect, written, piece.analysis, draft_.directory, whole);
     }
     std::ranges::move(place_routines_with_renames(draft_), std::back_inserter(notes_));
     SYZYGY_TRY(group_dependent_statements(draft_));
@@ -245,6 +246,7 @@ class Splitter {
     SYZYGY_TRY(hold_marked_stage(draft_));
     SYZYGY_TRY(align_successors(draft_, true));
     group_replaced_code(draft_);
+    group_recreated_views(draft_);
     SYZYGY_TRY(drop_impossible_repeats());
     SYZYGY_TRY(check_stages(draft_));
     std::ranges::move(batch_answered_changes(draft_), std::back_inserter(notes_));

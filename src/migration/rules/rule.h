@@ -213,6 +213,7 @@ class Report {
     bool deferred_by_split = false;  // so in a migration whose stage is unknown, it runs after the deployment
     std::optional<Citation> citation = {};
     std::optional<BatchObstacle> obstacle = {};
+    std::string objects = {};           // that its question names, if there are several
     bool spares_written_steps = false;  // 0.7.0 may have written steps without asking this, and `check` accepts those
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }

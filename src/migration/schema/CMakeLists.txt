@@ -2,5 +2,5 @@
 # the split.
 syzygy_library(syzygy_migration_schema attachments.cpp changes.cpp definitions.cpp known_table.cpp names.cpp overloads.cpp privileges.cpp replay.cpp routine.cpp schema.cpp
   search_path.cpp table_facts.cpp triggers.cpp types.cpp used_columns.cpp unique_keys.cpp key_actions.cpp indirect_writes.cpp
-  protections.cpp protection_tracker.cpp)
+  keyed_rows.cpp protections.cpp protection_tracker.cpp)
 target_link_libraries(syzygy_migration_schema PUBLIC syzygy_base syzygy_migration_sql)

@@ -5,7 +5,7 @@ syzygy_library(syzygy_migration_sql action.cpp builtins.cpp detail.cpp dialect.c
   postgres/definitions.cpp postgres/json.cpp postgres/names.cpp postgres/newer_syntax.cpp postgres/postgres_parser.cpp postgres/rights.cpp
   postgres/condition_outcomes.cpp postgres/rows.cpp postgres/servers.cpp postgres/sessions.cpp postgres/tables.cpp postgres/tree.cpp postgres/views.cpp
   uses/analysis_cache.cpp uses/dynamic_sql.cpp uses/own_conditions.cpp uses/positional_use.cpp uses/references.cpp uses/row_copies.cpp
-  uses/row_writes.cpp uses/second_run.cpp uses/table_copy.cpp uses/trigger_text.cpp uses/typed_literals.cpp uses/write_targets.cpp
+  uses/row_keys.cpp uses/row_writes.cpp uses/second_run.cpp uses/table_copy.cpp uses/trigger_text.cpp uses/typed_literals.cpp uses/write_targets.cpp
   editing/batch_key.cpp editing/batched_statement.cpp editing/clause_text.cpp editing/column_substitution.cpp editing/conflict_target.cpp
   editing/edits.cpp editing/existence_tests.cpp editing/rematch_query.cpp editing/row_expression.cpp editing/row_lookup.cpp editing/update_text.cpp
   generated/backfill.cpp generated/child_fill.cpp generated/guarded_fills.cpp generated/legacy_swap.cpp generated/moved_columns.cpp

@@ -1,7 +1,7 @@
 // builtins.h - the volatility of PostgreSQL's built-in functions, as in pg_proc.
 //
-// Only functions that migrations commonly call are listed. An overloaded name has its most volatile overload's value.
-// The tests check each name against a real server. The ID generators of common extensions are listed as volatile.
+// All stable and immutable functions of the supported versions are listed. An overloaded name has its most volatile
+// overload's value. Of the volatile ones, only the harmless are listed, with the ID generators of common extensions.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,8 @@ enum class Volatility : std::uint8_t {
 std::optional<Volatility> volatility_of(std::string_view name);
 // All listed functions of that volatility.
 std::span<const std::string_view> functions_of(Volatility volatility);
+// Whether it is stable or immutable, but 0.8.0 takes its call for unknown code. Plan hashes must stay equal.
+bool is_rare_builtin(std::string_view name);
 
 // Whether the word must be quoted to be a table or column name.
 bool is_reserved_word(std::string_view name);

@@ -448,8 +448,10 @@ struct CreateRestrictivePolicy : Restrict {};
 struct Write : Query {};
 
 struct Insert : Write {
-  bool from_itself = false;  // INSERT ... SELECT from the same table
-  bool only_values = false;  // it only adds literal rows
+  bool from_itself = false;     // INSERT ... SELECT from the same table
+  bool only_values = false;     // it only adds literal rows
+  bool adds_constants = false;  // the same in any spelling, such as SELECT ... FROM (VALUES ...)
+  bool skips_existing = false;  // by ON CONFLICT DO NOTHING, or by NOT EXISTS on its own table
 
   bool operator==(const Insert&) const = default;
 };

@@ -170,6 +170,7 @@ class Classifier {
     if (const Verdict verdict = classified.classification.verdict; classified.use == Use::kInUse) {
       classified.given_back = lookahead_.grants_again(action, schema_.privileges()) || is_superseded(action);
       classified.changes_rows = verdict == Verdict::kAmbiguous && changes_only_rows(action);
+      classified.is_seed = classified.changes_rows && is_seed(action);
       classified.restricts = restricts(action, verdict);
       classified.may_be_stricter = may_be_stricter(action);
     }
@@ -471,6 +472,11 @@ class Classifier {
 
   [[nodiscard]] bool is_new_column(const Action& action) const {
     return schema_.use_of_column(action.object, action.part) == Use::kNew;
+  }
+
+  [[nodiscard]] bool is_seed(const Action& action) const {
+    const auto* const insert = action.as<op::Insert>();
+    return insert != nullptr && insert->adds_constants && (insert->skips_existing || is_list_of_values(action.object));
   }
 
   // For a lookup table (roles, countries, categories), a new row affects old code like a new enum value.

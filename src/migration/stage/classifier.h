@@ -40,6 +40,7 @@ struct ClassifiedAction {
   // Evidence for context.h.
   bool given_back = false;    // its transaction grants again what it revokes, or replaces the routine compatibly
   bool changes_rows = false;  // it is ambiguous only because it changes rows in use, and fills no new column
+  bool is_seed = false;       // such a change that only adds constants to a list of values
   bool restricts = false;     // a constraint, unique index or NOT NULL that old code may violate
   bool prepared = false;      // a restriction that follows its cleanup; only read_in_context() sets it
   // Of a view that its transaction has dropped, if nothing else was lost with it.

@@ -138,6 +138,8 @@ class ContextReader {
       settle(at, *verdict, row_change(action) + " for the constraint that follows");
     } else if (rules_.data) {
       settle_as_data(at);
+    } else if (alone(at).is_seed) {
+      settle(at, Verdict::kPreDeploy, "adds constant rows to " + describe(action.object));
     }
   }
 

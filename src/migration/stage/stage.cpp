@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration/effects/operation_traits.h"
 #include "migration/source/files.h"
 #include "migration/source/order.h"
 #include "migration/sql/analysis/deduplication.h"
@@ -186,6 +187,25 @@ std::optional<StageDecision> fallback_stage(const Migration& migration, const Sc
                                                    : ", because the statements belong to both stages")};
 }
 
+// For 0.8.0, a call of such a function is ambiguous, so the configuration may have decided the stage.
+std::optional<StageDecision> stage_of_rare_builtins(const Migration& migration, const Script& script,
+                                                    const std::vector<Analysis>& analyses, const Sides& sides,
+                                                    const StageRules& rules) {
+  std::optional<StageDecision> decision;
+  for (const Analysis& analysis : analyses) {
+    if (analysis.actions.front().is<op::CreateRoutine>() && !analysis.is_block) continue;
+    for (const std::string& name : analysis.rare_builtins) {
+      const auto given = rules.functions.find(name);
+      if (given == rules.functions.end()) return fallback_stage(migration, script, sides, rules);
+      const bool agrees = (given->second == Stage::kPreDeploy ? sides.post : sides.pre).empty();
+      if (!agrees) return fallback_stage(migration, script, sides, rules);
+      decision = StageDecision{given->second, StageSource::kSetting,
+                               "configured: calls " + name + ", whose stage is set by [stages.function]"};
+    }
+  }
+  return decision;
+}
+
 // Words a decision from one classification of the statements.
 struct StageReading {
   const Script& script;
@@ -272,6 +292,10 @@ struct StageReading {
     if (!post.empty()) metadata["post_deploy"] = place(post.front());
     if (!unclear.empty()) metadata["ambiguous"] = place(unclear.front());
     if (!setting.empty()) metadata["setting"] = setting;
+    const auto converts = [&](const Spoken& one) {
+      return std::ranges::any_of(analyses[one.index].actions, converts_in_place);
+    };
+    if (std::ranges::any_of(unclear, converts)) metadata["converts"] = "true";
     const std::vector<Spoken>& first = !unclear.empty() ? unclear : post;
     metadata["line"] = std::to_string(place_of(first.front()).line);
     metadata["column"] = std::to_string(place_of(first.front()).column);
@@ -298,7 +322,10 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
     return StageReading{script, statements, analyses, read, Sides(read, times)};
   };
   const StageReading alone = reading(classified);
-  if (alone.sides.agree()) return alone.agreed(alone, StageSource::kStatements);
+  if (alone.sides.agree()) {
+    return stage_of_rare_builtins(migration, script, analyses, alone.sides, rules)
+        .value_or(alone.agreed(alone, StageSource::kStatements));
+  }
   const std::optional<InContext> context = read_in_context(analyses, classified, rules);
   const bool by_setting = context && context->by_setting;
   const StageReading together = context ? reading(context->classified) : alone;

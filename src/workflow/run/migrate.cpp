@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/escaping.h"
 #include "workflow/daemon/calls.h"
 #include "workflow/run/backfill_wait.h"
 #include "workflow/run/driver.h"
@@ -13,11 +14,24 @@
 #include "workflow/run/rollback_advice.h"
 #include "workflow/run/row_counts.h"
 #include "workflow/run/tool_history.h"
+#include "workflow/text/messages.h"
 #include "workflow/text/next_command.h"
 #include "workflow/text/suggested_command.h"
 
 namespace syzygy::workflow {
 namespace {
+
+// Empty unless the round of that step only waits for its hold.
+std::string hold_text(const v1::Target& target, const std::string& step) {
+  for (const v1::Round& round : target.rounds()) {
+    const bool has_step = std::ranges::count(round.plan().steps(), step, &v1::Step::id) > 0;
+    if (!has_step || !round.gate().on_hold()) continue;
+    return "\nMigration " + escape_controls(step) + " is waiting for the hold of its release, which ends at " +
+           time_text(round.gate().opens_at()) +
+           ". After that time, rerun that release's migrate --post-deploy, and then this command.";
+  }
+  return "";
+}
 
 // A command that applies a deferred migration must match the round that is waiting for it, which only the daemon knows.
 void suggest_waiting_round(const Context& context, Client& client, NativeRunner& runner, Ended& ended) {
@@ -27,8 +41,9 @@ void suggest_waiting_round(const Context& context, Client& client, NativeRunner&
   if (!seen) return;
   const migration::CommandFlags flags =
       command_flags(config_to_apply(context.config, seen->target(), runner.needed_first()));
-  if (flags.round == command_flags(context.config).round) return;
-  if (auto message = runner.refusal_with(flags)) ended.message = std::move(*message);
+  if (flags.round != command_flags(context.config).round)
+    ended.message = runner.refusal_with(flags).value_or(ended.message);
+  ended.message += hold_text(seen->target(), runner.needed_first());
 }
 
 // One session, from the join to its end. `first` is what was pending at the last read.

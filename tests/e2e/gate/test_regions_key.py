@@ -78,6 +78,16 @@ class PostDeploy(ShopTest):
         self.shop.configure("v2", regions=["eu"], hold="1ms")
         self.post_deploy("eu", "v2", "applied")
 
+    def test_a_refusal_during_the_hold_says_when_that_ends(self):
+        self.shop.release("v3", "v2", m0004_fax="ALTER TABLE parcels ADD COLUMN fax text;")
+        for release in ("v2", "v3"):
+            self.shop.configure(release, regions=["eu"], hold="2h")
+        self.stop(self.shop.instance("eu", "v1"))
+        self.shop.instance("eu", "v2")
+        self.post_deploy("eu", "v2", "pending", "The hold ends at")
+        refused = self.ends(65, self.shop.run("eu", "v3", "migrate", "--pre-deploy"), "waiting for the hold of its release, which ends at 2")
+        self.assertNotIn("stages_after", refused.err)
+
     def test_it_applies_the_migrations_that_every_region_has(self):
         self.shop.release("v3", "v2", m0004_colour="ALTER TABLE parcels DROP COLUMN colour;")
         self.post_deploy("eu", "v2", "pending")

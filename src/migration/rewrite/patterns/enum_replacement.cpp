@@ -151,6 +151,13 @@ class EnumReader {
       if (found_.statements.contains(i)) continue;
       const Analysis& other = statements_[i].analysis;
       const bool within = i > found_.first_change;
+      // A cleanup may cast to the old type, which keeps its name until the replacement is complete.
+      const auto is_new_type = [&](const ObjectName& name) {
+        return is_its_type(name) && !same_object(name, found_.type);
+      };
+      if (!within && std::ranges::all_of(other.actions, &Action::is<op::ChangeRows>) &&
+          std::ranges::none_of(other.names, is_new_type))
+        continue;
       const auto is_its = [&](const ObjectName& name) {
         const auto has_table = [&](const EnumColumn& column) { return same_object(column.table, name); };
         return is_its_type(name) || (within && std::ranges::any_of(found_.columns, has_table));

@@ -9,7 +9,7 @@ namespace syzygy::migration {
 
 extern const Pattern kSubcommands, kNullDefaults, kNoOps, kTemporaryDefaults, kKeyIndexDrops, kGuardedBlocks,
     kConditionalColumns, kConditionalTables, kAbsentDrops, kLateDefinitions, kRenamedIndexes, kPostponedRenames,
-    kKeptKeys, kEnumReplacement, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
+    kKeptKeys, kEnumReplacement, kViewIndexDrops, kRecreatedIndexes, kDisabledTriggers, kReplacedIndexes;
 
 // These run first, and write what frameworks spell in different ways in one way. See choose/spelling.h.
 inline constexpr std::array kSpellings = {
@@ -30,6 +30,7 @@ inline constexpr std::array kPatterns = {
     &kPostponedRenames,    // behind the statements that use the new name
     &kKeptKeys,            // recreated around a type change
     &kEnumReplacement,     // as ORMs remove a value
+    &kViewIndexDrops,      // before the drop of their materialized view
     &kRecreatedIndexes,    // under the same name
     &kDisabledTriggers,    // around a fill
     &kReplacedIndexes,     // recreated around a type change, which kEnumReplacement may have written

@@ -30,7 +30,7 @@ Result<void> check_moved(Dialect dialect, const std::vector<Migration>& migratio
     const auto statements = split_statements(dialect, text, of.up.path);
     if (!statements) return Footprint{.opaque = "cannot be read", .needs = {}, .changes = {}};
     const std::vector<Analysis> analyses = analyses_of(dialect, *statements, schema, of.schema);
-    Footprint its = file_footprint_of(dialect, *statements, analyses, schema);
+    Footprint its = file_footprint_of(dialect, *statements, analyses, schema, FootprintDetail::kRows);
     for (const Analysis& analysis : analyses) schema.apply(analysis);
     return its;
   };

@@ -103,6 +103,13 @@ Diagnostic diagnostic_from_message(const Error& error, Diagnostic one) {
 Fix edit_fix(std::string words, std::string code) { return {Fix::Kind::kEdit, std::move(words), std::move(code)}; }
 Fix model_fix(std::string words, std::string code) { return {Fix::Kind::kModel, std::move(words), std::move(code)}; }
 Fix split_fix(std::string words, std::string flags) { return {Fix::Kind::kSplit, std::move(words), std::move(flags)}; }
+Fix several_releases_fix() {
+  return model_fix(
+      "if old code fails with the new values and new code with the old ones, as when a token is hashed, take three "
+      "releases: first ship code that reads both forms; then ship code that writes the new form, and convert the "
+      "remaining rows of the old form post-deploy; then ship code that reads only the new form");
+}
+
 Fix stage_fix(std::string words, Stage stage) {
   return split_fix(std::move(words), "--stage " + std::string(to_string(stage)));
 }

@@ -41,6 +41,8 @@ inline constexpr std::string_view kReasonPlaceholder = "REASON";
 Fix edit_fix(std::string words, std::string code = {});
 Fix model_fix(std::string words, std::string code = {});
 Fix split_fix(std::string words, std::string flags = {});
+// For a data change that only one of the releases can work with.
+Fix several_releases_fix();
 Fix stage_fix(std::string words, Stage stage);  // --stage
 // Prefixes the words with a condition, such as "if not".
 Fix with_condition(std::string_view condition, Fix fix);

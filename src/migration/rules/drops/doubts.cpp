@@ -29,6 +29,11 @@ bool skips_rows(const Flow& flow, HolderId source) {
   return flow.is_bounded || flow.filters.size() > flow.filters.count(source);
 }
 
+bool spares_copied_rows(const Removal& drop, HolderId table, const Copy& copy) {
+  const auto read = copy.flow->rows.find(table);
+  return drop.rows && read != copy.flow->rows.end() && are_disjoint(*drop.rows, read->second);
+}
+
 // In whichever rows it selects.
 bool discards_copied_values(const Sweep& sweep, const Copy& copy) {
   const Flow& flow = *copy.flow;
@@ -199,6 +204,7 @@ bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
   // After the deployment, a DELETE has seen every write of old code, and overwrites none of new code.
   if (drop.kind == Removal::Kind::kDrop) return flow.kind != Kind::kDelete || !trace_.is_late(flow.site);
   if (!copy.has_values || flow.site.order > drop.site.order) return false;
+  if (spares_copied_rows(drop, holder(drop.holder).table, copy)) return false;
   // A trigger of the base that stays copies on every write, as for an audit log.
   const auto is_routine = [&](const Trigger& trigger) {
     return !trace_.in_release(trigger.created) && is_active(trigger, drop.site) &&
@@ -211,6 +217,7 @@ bool Judge::counts_against(const Copy& copy, const Removal& drop) const {
 // source is still in use.
 bool Judge::retires_source(const Copy& copy, const Removal& drop) const {
   if (drop.kind == Removal::Kind::kDrop) return true;
+  if (spares_copied_rows(drop, holder(drop.holder).table, copy)) return false;
   return std::ranges::any_of(drop.sweeps, [&](const Sweep& sweep) {
     if (sweep.picks_values || !discards_copied_values(sweep, copy)) return false;
     // A range of the copied values, such as of dates, selects the rows of a purge.

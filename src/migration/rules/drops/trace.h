@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "migration/rules/diagnostics/diagnostic.h"
+#include "migration/schema/keyed_rows.h"
 #include "migration/schema/known_table.h"
 #include "migration/source/source.h"
 #include "migration/sql/action.h"
@@ -82,8 +83,9 @@ struct Flow {
   bool is_bounded = false;          // by a range or a LIMIT
   bool is_uncertain = false;        // nothing shows which rows it reaches
   bool by_trigger = false;
-  bool by_touch = false;            // SET c = c fires that trigger, to fill its target
-  std::set<std::string> keys = {};  // as in NamesRead
+  bool by_touch = false;                    // SET c = c fires that trigger, to fill its target
+  std::set<std::string> keys = {};          // as in NamesRead
+  std::map<HolderId, KeyedRows> rows = {};  // of the tables in which it reads only those
   // Only where a statement of the release reads a table in use:
   std::shared_ptr<const Writer> writer = {};
   std::set<HolderId> locked = {};  // the tables that it reads under an ACCESS EXCLUSIVE lock
@@ -137,6 +139,7 @@ struct Removal {
   std::vector<Sweep> sweeps = {};          // only of kDelete and kOverwrite
   bool is_uncopied = false;                // by a SQLite rebuild that keeps the column
   bool is_guess = false;                   // dynamic SQL may mean another table
+  std::optional<KeyedRows> rows = {};      // if it deletes or overwrites only those
 };
 
 // What the statements read that have a comment for `copy-loses-writes`, or for a rule that stands for it.

@@ -124,6 +124,7 @@ class ActionTracer final : public Tracer {
     Removal::Kind kind;
     Action action;
     std::vector<Sweep> sweeps = {};
+    std::optional<KeyedRows> rows = {};
   };
 
   Holder& holder(HolderId id) { return trace_.holders[id]; }
@@ -166,13 +167,17 @@ class ActionTracer final : public Tracer {
       }
     }
     for (const auto& [id, erasure] : std::exchange(erased_, {})) {
-      if (Removal* removal = remove(erasure.kind, id, erasure.action)) removal->sweeps = erasure.sweeps;
+      Removal* const removal = remove(erasure.kind, id, erasure.action);
+      if (removal == nullptr) continue;
+      removal->sweeps = erasure.sweeps;
+      removal->rows = erasure.rows;
     }
     statement_.reset();
     code_.reset();
     writer_.reset();
     has_read_strings_ = false;
     written_.clear();
+    keyed_rows_.clear();
     resolved_.clear();
   }
 
@@ -463,6 +468,7 @@ class ActionTracer final : public Tracer {
   void apply(const RowWrite& write, HolderId table, const Action& action = {}) {
     const std::size_t first = trace_.flows.size();
     const HolderId target = flows_.add(write, code(), table, site_, of_split_);
+    if (trace_.flows.size() > first) note_rows(trace_.flows[first]);
     if (in_release()) note_circumstances(std::span(trace_.flows).subspan(first), action);
     const bool deletes = write.kind == RowWrite::Kind::kDelete;
     const bool discards = write.kind == RowWrite::Kind::kConvert && !write.value.columns.contains(write.column);
@@ -470,7 +476,23 @@ class ActionTracer final : public Tracer {
       // It counts if the values have been copied, which a later part of the statement may still do.
       const auto kind = deletes ? Removal::Kind::kDelete : Removal::Kind::kOverwrite;
       Erasure& erasure = erased_.try_emplace(target, Erasure{kind, action}).first->second;
+      erasure.rows = keyed_rows(holder(target).table);
       if (auto sweep = sweep_of(write, trace_.flows[first])) erasure.sweeps.push_back(std::move(*sweep));
+    }
+  }
+
+  std::optional<KeyedRows> keyed_rows(HolderId table) {
+    if (sqlite_ || in_body_ || !statement_) return std::nullopt;
+    const auto [known, is_new] = keyed_rows_.try_emplace(table);
+    if (is_new) {
+      known->second = keyed_rows_of(schema_, holder(table).name, statements_[*statement_].text, analyses_[*statement_]);
+    }
+    return known->second;
+  }
+
+  void note_rows(Flow& flow) {
+    for (const HolderId id : flow.all.named) {
+      if (auto rows = holder(id).table == id ? keyed_rows(id) : std::nullopt) flow.rows.emplace(id, std::move(*rows));
     }
   }
 
@@ -562,6 +584,7 @@ class ActionTracer final : public Tracer {
   std::set<std::string> written_;   // the tables that its actions write
   std::set<std::string> resolved_;  // those whose writes are traced, since a name last changed
   std::map<HolderId, Erasure> erased_;
+  std::map<HolderId, std::optional<KeyedRows>> keyed_rows_;  // by table
 };
 
 }  // namespace

@@ -23,6 +23,7 @@ constexpr auto kRewordedFindings = std::to_array<Rewording>({
     {": the table is rewritten while blocking reads and writes", ": the table is written anew while everything waits"},
     {", which rewrites the table while blocking reads and writes",
      ", which writes the table anew while everything waits"},
+    {", and the other tables in its list", ""},
     {"CLUSTER rewrites ", "CLUSTER writes "},
     {"VACUUM FULL rewrites ", "VACUUM FULL writes "},
     {"SET ACCESS METHOD rewrites ", "SET ACCESS METHOD writes "},

@@ -572,8 +572,8 @@ class File {
     finding.spares_written_steps = entry.spares_written_steps;
     if (!rule.ruling.question.empty()) {
       const ObjectName& object = action.on.name.empty() ? action.object : action.on;
-      finding.question = question_about(rule.ruling, object.name.empty() ? "these objects" : describe(object),
-                                        "column " + object.name + "." + action.part);
+      if (entry.objects.empty()) entry.objects = object.name.empty() ? "these objects" : describe(object);
+      finding.question = question_about(rule.ruling, entry.objects, "column " + object.name + "." + action.part);
     }
     std::size_t offset =
         action.is<op::Unknown>() ? analyses_[index].stopped_at : passed(index).clauses.begin_of(action);

@@ -1,12 +1,28 @@
+#include "base/join.h"
 #include "migration/rules/common/messages.h"
 #include "migration/rules/rules.h"
 
 namespace syzygy::migration {
 namespace {
 
-void check_truncate(const Action& action, const Subject&, Report& report) {
+// One ignore comment answers for the whole statement, so only its first table gets a finding.
+void check_truncate(const Action& action, const Subject& subject, Report& report) {
   if (!action.is<op::Truncate>()) return;
-  report.add("empties " + describe(action.object) + (action.cascade ? " and every table that references it" : ""));
+  const Analysis& statement = subject.analyses[subject.index];
+  std::vector<std::string> tables;
+  for (const Action& other : statement.actions) {
+    const bool is_listed = !statement.is_block || other.position == action.position;
+    if (!other.is<op::Truncate>() || subject.is_new(other.object) || !is_listed) continue;
+    if (tables.empty() && other.object != action.object) return;
+    tables.push_back(sql_name(other.object));
+  }
+  Report::Entry entry{"empties " + describe(action.object)};
+  if (action.cascade) entry.message += " and every table that references it";
+  if (tables.size() > 1) {
+    entry.message += ", and the other tables in its list";
+    entry.objects = "tables " + join_text(tables, ", ");
+  }
+  report.add(std::move(entry));
 }
 
 }  // namespace

@@ -233,6 +233,7 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
     objection.fixes = markers.fixes;
     objection.notes = markers.notes;
     if (markers.fixes.size() > 1) objection.question = "Should this migration run before or after the deployment?";
+    if (unknown.metadata.contains("converts")) objection.fixes.push_back(several_releases_fix());
   } else {
     objection.fixes = {fix_by_split(objection, options)};
     for (const auto& [stage, objections] : outcomes) {

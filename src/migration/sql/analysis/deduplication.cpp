@@ -114,6 +114,12 @@ ReadStatements read_statements(Dialect dialect, std::vector<Statement> script, c
   return read;
 }
 
+void ReadStatements::for_each(const std::function<void(const Statement&, std::size_t)>& visit) const {
+  std::size_t next = 0;
+  auto other = others_.begin();
+  for (const std::uint32_t kept : which_) visit(kept < next ? *other++ : statements[next++], kept);
+}
+
 std::pair<std::vector<Statement>, SharedAnalyses> ReadStatements::whole(std::span<const std::size_t> omitted) && {
   std::vector<Statement> script;
   script.reserve(which_.size());

@@ -29,6 +29,10 @@ struct ReadStatements {
   std::vector<Analysis> analyses;     // theirs
   std::vector<std::size_t> times;     // how many statements each one represents
 
+  [[nodiscard]] std::size_t count() const { return statements.size() + others_.size(); }
+  // Visits the whole script in order, with the position of each statement's representative.
+  void for_each(const std::function<void(const Statement&, std::size_t)>& visit) const;
+
   // Returns the whole script in order, without the kept statements at the positions in `omitted`. Consumes this object.
   // REQUIRES: an omitted statement represents no other.
   std::pair<std::vector<Statement>, SharedAnalyses> whole(std::span<const std::size_t> omitted = {}) &&;

@@ -1,6 +1,7 @@
 // Bodies: DO, CREATE FUNCTION.
 #include <pg_query.h>
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <set>
@@ -26,6 +27,7 @@ class Body {
 
   std::vector<Action> actions;
   std::vector<ObjectName> names;
+  std::vector<std::string> rare_builtins;
   std::optional<Reason> opaque;  // why its effects are unknown
   bool frees_session_locks = false;
   bool ends_transaction = false;  // COMMIT, ROLLBACK
@@ -178,6 +180,7 @@ class Body {
 
   void take(Analysis found, std::string_view statement, std::size_t line) {
     frees_session_locks = frees_session_locks || found.frees_session_locks;
+    std::ranges::move(found.rare_builtins, std::back_inserter(rare_builtins));
     for (Action& action : found.actions) {
       action.position = line;
       if (!action.is<op::Select>()) {
@@ -226,6 +229,7 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Reading& 
     body.opaque = Reason::kOtherLanguage;
   }
   if (body.opaque) body.actions.emplace_back(op::HiddenCode{{}, *body.opaque});
+  analysis.rare_builtins = std::move(body.rare_builtins);
   if (!is_do) {
     op::CreateRoutine& routine = *analysis.actions.back().as<op::CreateRoutine>();
     routine.parts = std::move(body.actions);

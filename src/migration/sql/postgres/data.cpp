@@ -33,6 +33,8 @@ void read_query(const JsonValue& node, Reading& analysis) {
     const ObjectName function = qualified(list(found, "funcname"), ObjectKind::kFunction);
     if (function.name == "pg_advisory_unlock_all") analysis.frees_session_locks = true;
     if (function.name == "nextval" || function.name == "setval") select.moves_sequence = true;
+    if (!writes && is_harmless_function(found) && is_rare_builtin(function.name))
+      analysis.rare_builtins.push_back(function.name);
     if (!writes && !is_harmless_function(found) && called.insert(function.schema + '\n' + function.name).second) {
       add(analysis, op::Call{}, function);
     }
@@ -67,6 +69,30 @@ std::string first_assigned_twice(const JsonValue& node, std::string_view targets
   return column;
 }
 
+// Sets `adds_constants` and `skips_existing`.
+void read_constants(const JsonValue& node, const ObjectName& table, op::Insert& insert) {
+  const std::string_view on_conflict = view(child(node, "onConflictClause"), "action");
+  insert.adds_constants = node.contains("selectStmt") && on_conflict != "ONCONFLICT_UPDATE";
+  insert.skips_existing = on_conflict == "ONCONFLICT_NOTHING";
+  std::set<std::string> queries;  // of its WITH
+  for (const JsonValue& query : list(child(node, "withClause"), "ctes"))
+    queries.insert(text(child(query, "CommonTableExpr"), "ctename"));
+  const auto tests_absence = [&](const JsonValue& condition) {
+    if (view(condition, "boolop") != "NOT_EXPR") return false;
+    const JsonValue& link = child(list(condition, "args").front(), "SubLink");
+    const JsonValue& from = list(child(child(link, "subselect"), "SelectStmt"), "fromClause");
+    return view(link, "subLinkType") == "EXISTS_SUBLINK" && from.size() == 1 &&
+           relation(child(from.front(), "RangeVar")) == table;
+  };
+  node.walk([&](std::string_view key, const JsonValue& found) {
+    const bool is_test = tests_absence(found);
+    insert.skips_existing = insert.skips_existing || is_test;
+    if (key == "RangeFunction" || (key == "RangeVar" && !queries.contains(text(found, "relname"))))
+      insert.adds_constants = false;
+    return !is_test;
+  });
+}
+
 void read_insert(const JsonValue& node, Reading& analysis) {
   const ObjectName table = relation(child(node, "relation"));
   const auto& select = child(child(node, "selectStmt"), "SelectStmt");
@@ -77,6 +103,7 @@ void read_insert(const JsonValue& node, Reading& analysis) {
       list(select, "fromClause"), [&](const JsonValue& from) { return relation(child(from, "RangeVar")) == table; });
   const bool overwrites = view(child(node, "onConflictClause"), "action") == "ONCONFLICT_UPDATE";
   insert.only_values = select.contains("valuesLists") && !insert.reads_rows && !overwrites;
+  read_constants(node, table, insert);
   add(analysis, std::move(insert), table);
   add_inner_changes(node, analysis);
 }
