@@ -50,7 +50,9 @@ std::unexpected<Error> Context::ask_for_stage(const std::string& why) const {
         "if old code tolerates the change, and its later writes may be missed, run the statement pre-deploy";
   }
   stages = with_both_stages(*this, std::move(stages));
-  if (std::ranges::any_of(analysis.actions, converts_in_place)) stages.push_back(several_releases_fix());
+  const bool has_third_answer = stages.size() > 2;
+  if (!has_third_answer && std::ranges::any_of(analysis.actions, converts_in_place))
+    stages.push_back(several_releases_fix());
   return ask("this statement " + why, "Should this statement run before or after the deployment?", std::move(stages));
 }
 

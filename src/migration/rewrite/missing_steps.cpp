@@ -145,8 +145,9 @@ void offer_both_stages(const std::vector<Migration>& migrations, const VerdictOp
     const std::vector<Fix> answers = diagnostic_of(split.error()).fixes;
     const auto both = std::ranges::find(answers, "--stage both", &Fix::code);
     if (both == answers.end()) continue;
-    // A setting for the whole project would settle such statements without this choice.
-    std::erase_if(objection.fixes, [](const Fix& fix) { return fix.kind == Fix::Kind::kSetting; });
+    // A setting for the whole project would settle such statements without this choice, which also saves releases.
+    std::erase_if(objection.fixes,
+                  [](const Fix& fix) { return fix.kind == Fix::Kind::kSetting || fix.kind == Fix::Kind::kModel; });
     objection.fixes.insert(both == answers.begin() ? objection.fixes.begin() : objection.fixes.end(), *both);
   }
 }

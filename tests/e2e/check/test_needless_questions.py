@@ -121,8 +121,8 @@ DROP TYPE way_old;
 
     def test_a_conversion_that_suits_one_release_gets_the_recipe(self):
         project = self.started(base=BASE)
-        self.ends(65, self.tried(project, "UPDATE member SET token = md5(token);"), "first ship code that reads both forms")
-        self.ends(65, project.run("check"), "first ship code that reads both forms")
+        self.ends(65, self.tried(project, "UPDATE member SET token = md5(token);"), "take three releases: read both forms")
+        self.ends(65, project.run("check"), "take three releases: read both forms")
 
 
 if __name__ == "__main__":

@@ -105,9 +105,8 @@ Fix model_fix(std::string words, std::string code) { return {Fix::Kind::kModel, 
 Fix split_fix(std::string words, std::string flags) { return {Fix::Kind::kSplit, std::move(words), std::move(flags)}; }
 Fix several_releases_fix() {
   return model_fix(
-      "if old code fails with the new values and new code with the old ones, as when a token is hashed, take three "
-      "releases: first ship code that reads both forms; then ship code that writes the new form, and convert the "
-      "remaining rows of the old form post-deploy; then ship code that reads only the new form");
+      "if each release needs its own values, take three releases: read both forms; write the new form, and convert the "
+      "rest post-deploy; read only the new form");
 }
 
 Fix stage_fix(std::string words, Stage stage) {

@@ -233,7 +233,11 @@ Objection stage_objection(const Migration& migration, const Error& unknown, cons
     objection.fixes = markers.fixes;
     objection.notes = markers.notes;
     if (markers.fixes.size() > 1) objection.question = "Should this migration run before or after the deployment?";
-    if (unknown.metadata.contains("converts")) objection.fixes.push_back(several_releases_fix());
+    if (unknown.metadata.contains("converts")) {
+      // No stage for the whole project suits such a statement.
+      std::erase_if(objection.fixes, [](const Fix& fix) { return fix.kind == Fix::Kind::kSetting; });
+      objection.fixes.push_back(several_releases_fix());
+    }
   } else {
     objection.fixes = {fix_by_split(objection, options)};
     for (const auto& [stage, objections] : outcomes) {
