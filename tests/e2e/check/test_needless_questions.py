@@ -47,7 +47,9 @@ class NeedlessQuestions(StepsTest):
 
     def test_a_copy_concerns_only_the_rows_that_it_reads(self):
         project = self.started(base=BASE)
-        copy = "UPDATE member SET token = (SELECT value FROM settings WHERE key = 'a') WHERE id = 1;\nDELETE FROM settings WHERE key = '{}';\n"
+        copy = (
+            "UPDATE member SET token = (SELECT value FROM settings WHERE key = 'a') WHERE id = 1;\nDELETE FROM settings WHERE key = '{}';\n"
+        )
         stages = ("--stage", "1=pre_deploy", "--stage", "2=post_deploy")
         self.ends(0, self.tried(project, copy.format("b"), *stages))
         self.ends(65, self.tried(project, copy.format("a"), *stages), "copy-loses-writes")

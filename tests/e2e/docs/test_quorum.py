@@ -46,7 +46,12 @@ class Quorum(ExampleTest):
         self.url = self.postgres.url_of(self.database)
         (self.daemon,) = examples("Start the daemon")
         self.settings, table, email, pre_deploy, added, self.post_deploy, self.dropped = examples("Migrate before and after the deployment")
-        self.before_deployment = [table, email, sh(CHECK, "export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"), added]
+        self.before_deployment = [
+            table,
+            email,
+            sh(CHECK, "export SYZYGY_RELEASE=v2\n", started_in("eu us ap", pre_deploy), "finish\n"),
+            added,
+        ]
 
     def follow_with(self, store, *blocks):
         ports = {port: str(free_port()) for port in ("7410", "7411", "7420", "7421")}

@@ -85,7 +85,9 @@ class PostDeploy(ShopTest):
         self.stop(self.shop.instance("eu", "v1"))
         self.shop.instance("eu", "v2")
         self.post_deploy("eu", "v2", "pending", "The hold ends at")
-        refused = self.ends(65, self.shop.run("eu", "v3", "migrate", "--pre-deploy"), "waiting for the hold of its release, which ends at 2")
+        refused = self.ends(
+            65, self.shop.run("eu", "v3", "migrate", "--pre-deploy"), "waiting for the hold of its release, which ends at 2"
+        )
         self.assertNotIn("stages_after", refused.err)
 
     def test_it_applies_the_migrations_that_every_region_has(self):

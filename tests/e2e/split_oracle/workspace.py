@@ -14,7 +14,9 @@ from ..support.site import Ended, syzygy
 SETUP_FILE, CHANGE_FILE, NEXT_FILE = "0001_setup.sql", "0002_change.sql", "0900_next_release.sql"
 STEPS_FILE = "0002_change.steps"
 # The generated code prepares no statements, and new code never upserts on a new key.
-_CONFIGURATION = 'steps_files = true\nsteps_format = 1\n[stages]\nnew_constraint = "post_deploy"\n[lint.severity]\nprepared-result-type = "off"\n'
+_CONFIGURATION = (
+    'steps_files = true\nsteps_format = 1\n[stages]\nnew_constraint = "post_deploy"\n[lint.severity]\nprepared-result-type = "off"\n'
+)
 _REMEMBERED_RUNS = 32  # more than one case needs
 
 Files = Mapping[str, str]  # text by name
