@@ -7,3 +7,5 @@ CREATE INDEX orders_code ON orders (code) WHERE code <> '';
 CREATE TABLE posts (id bigint PRIMARY KEY, slug text NOT NULL UNIQUE, title text, updated_at timestamptz);
 CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.updated_at := now(); RETURN NEW; END';
 CREATE TRIGGER touch BEFORE UPDATE ON posts FOR EACH ROW EXECUTE FUNCTION touch();
+CREATE MATERIALIZED VIEW totals AS SELECT 1 AS id, 0 AS amount;
+CREATE UNIQUE INDEX totals_id ON totals (id);

@@ -136,7 +136,8 @@ class MigrateCommandTest(unittest.TestCase):
         self.assertEqual(column(join["snapshot"]["applied"], "stage"), {INITIAL: "STAGE_PRE_DEPLOY"})
         for arguments, party in ((["--wait"], "eu"), ([], "")):
             self.migrate("--pre-deploy", "--release", "v2", *arguments, party=party)
-            self.assertEqual([asked.body for asked in self.server.asked], [{"release": "v2", "manifest": join["manifest"], "record": True}])
+            expected = {"release": "v2", "manifest": join["manifest"], "record": True, "mayLackIndexes": True}
+            self.assertEqual([asked.body for asked in self.server.asked], [expected])
 
     def test_a_revert_or_a_command_without_release_and_vote_has_no_manifest(self):
         self.migrate()

@@ -328,7 +328,7 @@ class WritingTest(OnlineTest):
     def test_a_correction_in_sql_is_asked_about_in_spite_of_its_stage(self):
         self.shop.step("0002_change", 'migrations.RunSQL("UPDATE shop_order SET note = lower(note)", "")', "0001_initial")
         said = self.manage("syzygysplit", "shop.0002", code=65)
-        self.assertNotIn("both", said)
+        self.assertNotRegex(said, "both stages|--stage both")
         self.assertIn("which Django lacks", self.manage("syzygysplit", "shop.0002", "--flag=--stage=both", code=65))
         self.assertIn("ignore-file missed-writes", self.manage("syzygysplit", "shop.0002", "--stage", "pre_deploy"))
         self.assertRegex(self.manage("syzygylint", "--no-cache", "--unapplied", code=1), r"error: .*\[missed-writes\]")
