@@ -322,7 +322,8 @@ struct Handlers::Impl {
   // Subscribe first, so that a refusal is an error response instead of a stream. Updates that arrive before the stream
   // opens wait in the mailbox.
   template <class MakeStream, class Subscribe>
-  static void open(const Request& request, const Ticket& ticket, MakeStream make_stream, Subscribe subscribe) {
+  static void open(const Request& request, const Ticket& ticket, const MakeStream& make_stream,
+                   const Subscribe& subscribe) {
     const auto heartbeats = flag_of(request.match, "heartbeats");
     if (!heartbeats) return ticket.respond(answer_error(heartbeats.error()));
     ticket.then([ticket, make_stream, subscribe, heartbeats = *heartbeats](Connection& connection) {
