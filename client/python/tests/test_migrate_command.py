@@ -134,10 +134,10 @@ class MigrateCommandTest(unittest.TestCase):
         self.assertEqual((join["release"], join["preDeploy"], join["voterOnly"], "plan" in join), ("v2", True, True, False))
         self.assertEqual(column(join["manifest"], "stage"), {INITIAL: None, **dict.fromkeys(IDS[1:], "STAGE_POST_DEPLOY")})
         self.assertEqual(column(join["snapshot"]["applied"], "stage"), {INITIAL: "STAGE_PRE_DEPLOY"})
-        for arguments, party in ((["--wait"], "eu"), ([], "")):
+        for arguments, party, records in ((["--wait"], "eu", [True]), ([], "", [True, False])):
             self.migrate("--pre-deploy", "--release", "v2", *arguments, party=party)
-            expected = {"release": "v2", "manifest": join["manifest"], "record": True, "mayLackIndexes": True}
-            self.assertEqual([asked.body for asked in self.server.asked], [expected])
+            expected = [{"release": "v2", "manifest": join["manifest"], "record": record, "mayLackIndexes": True} for record in records]
+            self.assertEqual([asked.body for asked in self.server.asked], expected)
 
     def test_a_revert_or_a_command_without_release_and_vote_has_no_manifest(self):
         self.migrate()

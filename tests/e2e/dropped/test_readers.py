@@ -170,7 +170,7 @@ class Backfills(ReadersTest):
         self.assertNotRegex(self.visible(reader), "example.com|k7Qx")
         for command in ("backfill", "status"), ("list",):
             self.ends(0, self.run_cli(*command, DATABASE_URL=self.url_of(reader)))
-        self.ends(0, self.run_cli("backfill", "status"), "constraint tokens_uses_check")
+        self.ends(0, self.run_cli("backfill", "status"), 'constraint "tokens_uses_check"')
 
         self.sql("ALTER TABLE tokens DROP CONSTRAINT tokens_uses_check")
         self.migrate(text, said=["resuming"])
