@@ -607,6 +607,10 @@ bool spares_inputs_of(const Piece& repeat, const Action& change) {
   return change.is<op::Update>() && !columns_of(change).empty() && std::ranges::all_of(columns_of(change), is_spared);
 }
 
+bool writes_against_removed_key(const Piece& removal, const Piece& later) {
+  return later.subject().is<op::Write>() && needs_removal(removal, later);
+}
+
 }  // namespace
 
 const Piece* made_room_for(const std::vector<Piece>& pieces, std::size_t index) {
@@ -631,8 +635,7 @@ std::string why_not_after(const Piece& earlier, const Piece& later, const Schema
   if (may_bind_to_dropped_index(earlier, later)) {
     return "the foreign key could come to depend on " + describe(first.object);
   }
-  if (later.subject().is<op::Write>() && needs_removal(earlier, later))
-    return "the old foreign key could reject that write, or pass it on";
+  if (writes_against_removed_key(earlier, later)) return "the old foreign key could reject that write, or pass it on";
   if (can_outlast(earlier, later)) return {};
   const Action& second = later.analysis.actions.front();
   if (drops(first, ObjectKind::kTrigger) && defines_routine(second) &&
