@@ -187,13 +187,17 @@ std::optional<StageDecision> fallback_stage(const Migration& migration, const Sc
                                                    : ", because the statements belong to both stages")};
 }
 
+bool calls_rare_builtin(const Analysis& analysis) {
+  return !analysis.rare_builtins.empty() && (analysis.is_block || !analysis.actions.front().is<op::CreateRoutine>());
+}
+
 // For 0.8.0, a call of such a function is ambiguous, so the configuration may have decided the stage.
 std::optional<StageDecision> stage_of_rare_builtins(const Migration& migration, const Script& script,
                                                     const std::vector<Analysis>& analyses, const Sides& sides,
                                                     const StageRules& rules) {
   std::optional<StageDecision> decision;
   for (const Analysis& analysis : analyses) {
-    if (analysis.actions.front().is<op::CreateRoutine>() && !analysis.is_block) continue;
+    if (!calls_rare_builtin(analysis)) continue;
     for (const std::string& name : analysis.rare_builtins) {
       const auto given = rules.functions.find(name);
       if (given == rules.functions.end()) return fallback_stage(migration, script, sides, rules);
@@ -323,8 +327,10 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
   };
   const StageReading alone = reading(classified);
   if (alone.sides.agree()) {
+    if (std::ranges::none_of(analyses, calls_rare_builtin)) return alone.agreed(alone, StageSource::kStatements);
+    // With that source, the stage is no part of the hash of a plan of both stages.
     return stage_of_rare_builtins(migration, script, analyses, alone.sides, rules)
-        .value_or(alone.agreed(alone, StageSource::kStatements));
+        .value_or(alone.agreed(alone, StageSource::kContext));
   }
   const std::optional<InContext> context = read_in_context(analyses, classified, rules);
   const bool by_setting = context && context->by_setting;

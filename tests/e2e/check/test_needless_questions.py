@@ -74,6 +74,17 @@ class NeedlessQuestions(StepsTest):
             with self.subTest(sql):
                 self.ends(code, self.tried(project, sql + ";"))
 
+    def test_newly_inferred_stages_leave_the_hash_of_a_whole_plan(self):
+        project = self.project(True)
+        for name, sql in (
+            ("0001_a", "CREATE TABLE t (k text primary key);"),
+            ("0002_b", "INSERT INTO t VALUES ('a') ON CONFLICT DO NOTHING;"),
+            ("0003_c", "SELECT pg_column_size(1); CREATE TABLE u (a int);"),
+        ):
+            (project.root / f"migrations/{name}.sql").write_text(sql + "\n")
+        released = "4f23dfb9fc3aa06aae78e117f3bf39b0b25e4108dba05131075bf9051c72a3f9"  # by 0.8.0, which knows only the first stage
+        self.ends(0, project.run("plan", "migrations", "--target", "t", "--dialect", "postgresql", "--output", "json"), released)
+
     def test_defining_a_function_calls_nothing(self):
         project = self.started(base=BASE)
         sql = """\
