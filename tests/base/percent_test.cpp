@@ -9,6 +9,12 @@
 namespace syzygy {
 namespace {
 
+TEST(PercentEncode, LeavesOnlyUnreservedAndKeptCharacters) {
+  EXPECT_EQ(percent_encode("aZ09-._~"), "aZ09-._~");
+  EXPECT_EQ(percent_encode(std::string("a/b %+@\0\xff", 9)), "a%2Fb%20%25%2B%40%00%FF");
+  EXPECT_EQ(percent_encode("a/b c", "/"), "a/b%20c");
+}
+
 TEST(PercentDecode, DecodesAnyByteExactlyOnce) {
   EXPECT_EQ(percent_decode(""), "");
   EXPECT_EQ(percent_decode("a%2Fb%2fc%41"), "a/b/cA");

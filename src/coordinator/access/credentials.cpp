@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "base/hex.h"
 #include "base/name.h"
 #include "base/sha256.h"
 #include "base/text.h"
@@ -165,15 +166,10 @@ Result<TokenFile> read_token_file(std::string_view text) {
 std::string proof_of(std::string_view token) { return "sha256:" + sha256_hex(token); }
 
 std::string make_token() {
-  std::array<unsigned char, 32> bytes{};
+  std::array<char, 32> bytes{};
   // cannot fail for 32 bytes; never issue a guessable token
   if (::getentropy(bytes.data(), bytes.size()) != 0) std::abort();
-  std::string text;
-  for (const unsigned char byte : bytes) {
-    text.push_back("0123456789abcdef"[byte >> 4]);
-    text.push_back("0123456789abcdef"[byte & 15]);
-  }
-  return text;
+  return in_hex({bytes.data(), bytes.size()});
 }
 
 }  // namespace syzygy::access

@@ -6,25 +6,17 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cctype>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 
 #include "base/owned_fd.h"
+#include "base/percent.h"
 
 namespace syzygy::capture {
 namespace {
 
 bool would_block() { return errno == EAGAIN || errno == EINTR; }
-
-std::string url_component(std::string_view text) {
-  std::string encoded;
-  for (const unsigned char c : text) {
-    encoded += std::isalnum(c) != 0 || c == '_' ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
-  }
-  return encoded;
-}
 
 }  // namespace
 
@@ -55,7 +47,7 @@ std::unique_ptr<OwnedFd> LoopbackPort::accept() const {
 
 NamedValues LoopbackPort::environment(const std::string& scheme, const std::string& user, const Login& login) const {
   const std::string url =
-      fmt::format("{}://{}:{}@127.0.0.1:{}/{}", scheme, url_component(user), login.password, number, login.database);
+      fmt::format("{}://{}:{}@127.0.0.1:{}/{}", scheme, percent_encode(user), login.password, number, login.database);
   return {{"DATABASE_URL", url},          {"PGHOST", "127.0.0.1"}, {"PGPORT", std::to_string(number)},
           {"PGDATABASE", login.database}, {"PGUSER", user},        {"PGPASSWORD", login.password},
           {"PGSSLMODE", "disable"}};

@@ -29,7 +29,7 @@ struct FilteredError {
 
 // nullopt: nothing of the message may be shown. `sql_state` may be empty.
 std::optional<FilteredError> filter_database_error(std::string_view message, std::string_view sql_state);
-// For redaction.h, whose results must not change: one line, and only the templates that released daemons have.
+// For redaction.h, whose results must not change: one line, and only the templates of 0.8.0's request digest.
 std::optional<FilteredError> filter_released_database_error(std::string_view line);
 
 bool is_sql_state(std::string_view text);

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <string>
 
+#include "base/hex.h"
+
 namespace syzygy {
 namespace {
 
@@ -34,11 +36,7 @@ bool reorders(std::uint32_t point) {
          (point >= 0x2066 && point <= 0x2069);
 }
 
-void append_escaped(std::string& out, char c) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  const auto byte = static_cast<unsigned char>(c);
-  out.append({'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]});
-}
+void append_escaped(std::string& out, char c) { out += "\\x" + in_hex({&c, 1}); }
 
 }  // namespace
 

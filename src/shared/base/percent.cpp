@@ -3,7 +3,18 @@
 #include <charconv>
 #include <cstddef>
 
+#include "base/hex.h"
+#include "base/text.h"
+
 namespace syzygy {
+
+std::string percent_encode(std::string_view text, std::string_view keep) {
+  constexpr std::string_view kUnreserved = "abcdefghijklmnopqrstuvwxyz0123456789-._~";
+  std::string out;
+  for (const char c : text)
+    out += kUnreserved.contains(to_lower(c)) || keep.contains(c) ? std::string(1, c) : "%" + to_upper(in_hex({&c, 1}));
+  return out;
+}
 
 std::optional<std::string> percent_decode(std::string_view text, bool plus_is_space) {
   std::string out;

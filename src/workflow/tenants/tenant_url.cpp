@@ -1,11 +1,10 @@
 #include "workflow/tenants/tenant_url.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "address/postgres.h"
 #include "base/join.h"
+#include "base/percent.h"
 #include "base/text.h"
 #include "db/quote.h"
 
@@ -14,13 +13,6 @@ namespace {
 
 bool is_word_character(char c) {
   return (to_lower(c) >= 'a' && to_lower(c) <= 'z') || (c >= '0' && c <= '9') || c == '_';
-}
-
-std::string percent_encoded(std::string_view text) {
-  std::string encoded;
-  for (const char c : text)
-    encoded += is_word_character(c) ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
-  return encoded;
 }
 
 bool is_spelling_of(std::string_view parameter, std::string_view name) {
@@ -47,7 +39,7 @@ SplitUrl split_url_without(std::string_view url, std::string_view name) {
   SplitUrl parts{std::string(url.substr(0, path)), std::string(url.substr(path, query - path)), ""};
   for (const address::Parameter& parameter : address::parameters_of(url.substr(std::min(query + 1, url.size())))) {
     if (!is_spelling_of(parameter.name, name))
-      append_item(parts.query, "&", std::string(parameter.name) + "=" + percent_encoded(parameter.value));
+      append_item(parts.query, "&", std::string(parameter.name) + "=" + percent_encode(parameter.value));
   }
   return parts;
 }
@@ -56,7 +48,7 @@ SplitUrl split_url_without(std::string_view url, std::string_view name) {
 
 std::string url_with_parameter(std::string_view url, std::string_view name, std::string_view value) {
   SplitUrl parts = split_url_without(url, name);
-  append_item(parts.query, "&", std::string(name) + "=" + percent_encoded(value));
+  append_item(parts.query, "&", std::string(name) + "=" + percent_encode(value));
   return parts.text();
 }
 
@@ -68,7 +60,7 @@ std::string url_without_search_path(std::string_view url) { return split_url_wit
 
 std::string url_with_database(std::string_view url, std::string_view database) {
   SplitUrl parts = split_url_without(url, "dbname");
-  parts.path = "/" + percent_encoded(database);
+  parts.path = "/" + percent_encode(database);
   return parts.text();
 }
 
