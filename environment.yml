@@ -24,6 +24,7 @@ dependencies:
   - gmock=1.17.0
   - gtest=1.17.0
   - libboost-devel=1.91.0
+  - libcurl=8.23.0
   - libgrpc=1.83.1
   - libhiredis=1.3.0
   - libpqxx=7.10.5

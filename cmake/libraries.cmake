@@ -4,6 +4,7 @@ syzygy_require(SQLite3)
 syzygy_require(fmt)
 syzygy_require(spdlog)
 syzygy_require(Boost 1.81 CONFIG COMPONENTS json url)
+syzygy_require(CURL 7.87)  # built with OpenSSL
 syzygy_require(prometheus-cpp CONFIG)
 syzygy_require(CLI11 CONFIG)
 syzygy_require(tomlplusplus CONFIG)

@@ -1,10 +1,15 @@
 // Which notifications a state yields, what they contain, and which daemon sends them.
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
 
 #include <map>
 
+#include "base/owned_fd.h"
 #include "notify/claims.h"
 #include "notify/notification.h"
+#include "notify/post.h"
 #include "notify/proxy.h"
 #include "notify/reply.h"
 #include "store/memory.h"
@@ -113,13 +118,13 @@ TEST(Receiver, AddressesAreReadOrRefused) {
   EXPECT_FALSE(receiver.wants(Kind::kFailed, "billing"));
 }
 
-// The proxy's place and authorization, "direct", or the error.
+// The proxy's place and login, "direct", or the error.
 std::string route_to(const char* url, const std::map<std::string, std::string>& variables) {
   const auto proxy = proxy_for(read_url(url).value(), [&](const char* name) {
     return variables.contains(name) ? variables.at(name).c_str() : nullptr;
   });
   if (!proxy) return proxy.error().message;
-  return *proxy ? (*proxy)->url.place() + (*proxy)->authorization : "direct";
+  return *proxy ? (*proxy)->url.place() + (*proxy)->login : "direct";
 }
 
 TEST(Proxy, IsChosenByTheScheme) {
@@ -129,7 +134,7 @@ TEST(Proxy, IsChosenByTheScheme) {
   EXPECT_EQ(route_to("https://a.example", {{"HTTP_PROXY", "p:1"}}), "direct");
   EXPECT_EQ(route_to("http://a.example", {{"HTTP_PROXY", "p:1"}}), "p:1");
   EXPECT_EQ(route_to("http://a.example", {{"HTTP_PROXY", "http://Aladdin:open%20sesame@p:1"}}),
-            "p:1Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");  // RFC 7617
+            "p:1Aladdin:open%20sesame");
   const std::string refused = route_to("https://a.example", {{"HTTPS_PROXY", "socks5://u:sesame@p:1"}});
   EXPECT_TRUE(refused.starts_with("HTTPS_PROXY must have the form") && !refused.contains("sesame")) << refused;
 }
@@ -152,23 +157,34 @@ TEST(Proxy, IsBypassedForLoopbackAndNoProxy) {
   EXPECT_TRUE(is_direct("https://[2001:db8::1]", "2001:db8::/32"));
 }
 
-TEST(Reply, RetryAfterIsSecondsOrADate) {
-  const auto delay = [](const char* header) { return retry_delay({429, header, ""}, Instant{60'000}); };
-  EXPECT_EQ(delay("30"), Duration{30'000});
-  EXPECT_EQ(delay("Thu, 01 Jan 1970 00:03:00 GMT"), Duration{120'000});
-  EXPECT_EQ(delay("99999999999999999999"), kRetryAfterMax);
-  for (const char* header : {"", "-1", "soon", "Thu, 01 Jan 1970 00:00:00 GMT"})
-    EXPECT_EQ(delay(header), Duration{0}) << header;
+TEST(Post, EndsAtItsTimeoutOrWhenItIsStopped) {
+  const OwnedFd silent(::socket(AF_INET, SOCK_STREAM, 0));
+  sockaddr_in loopback{};
+  loopback.sin_family = AF_INET;
+  loopback.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof loopback;
+  auto* address = reinterpret_cast<sockaddr*>(&loopback);
+  ASSERT_EQ(::bind(silent.get(), address, size), 0);
+  ASSERT_EQ(::listen(silent.get(), 2), 0);
+  ASSERT_EQ(::getsockname(silent.get(), address, &size), 0);
+  const auto why = [&](Duration timeout, int stop) {
+    const Url url{false, "127.0.0.1", std::to_string(ntohs(loopback.sin_port)), "/"};
+    const auto reply = post({url, std::nullopt, {}, "{}", "", timeout}, stop);
+    return reply ? "answered" : reply.error().message;
+  };
+  EXPECT_TRUE(why(Duration{20}, -1).starts_with("timed out"));
+  const OwnedFd stop(::eventfd(1, 0));
+  EXPECT_EQ(why(Duration{30'000}, stop.get()), "the daemon is shutting down");
 }
 
 TEST(Reply, TheErrorTextHasNoPartOfTheUrl) {
   const Url url = read_url("https://a.example/services/T0001/T0001sesame?key=open%2Bup").value();
-  EXPECT_EQ(error_text({404, "", "channel_not_found\n"}, url), "channel_not_found");
-  const std::string echo = error_text({404, "", "Cannot POST " + url.target + " (open+up)\x1b"}, url);
+  EXPECT_EQ(error_text({404, {}, "channel_not_found\n"}, url), "channel_not_found");
+  const std::string echo = error_text({404, {}, "Cannot POST " + url.target + " (open+up)\x1b"}, url);
   EXPECT_TRUE(echo.starts_with("Cannot POST")) << echo;
   for (const char* part : {"T0001", "sesame", "open", "\x1b"}) EXPECT_FALSE(echo.contains(part)) << echo;
-  EXPECT_EQ(error_text({502, "", "<html>Bad Gateway</html>"}, url), "");
-  EXPECT_EQ(error_text({500, "", std::string(4'000, 'x')}, url).size(), 200U);
+  EXPECT_EQ(error_text({502, {}, "<html>Bad Gateway</html>"}, url), "");
+  EXPECT_EQ(error_text({500, {}, std::string(4'000, 'x')}, url).size(), 200U);
 }
 
 TEST(Claims, OneOfSeveralSendsAndAnotherTakesOver) {

@@ -43,7 +43,7 @@ class OneBuildTest(unittest.TestCase):
         both = digests(self.tarball / "libexec/syzygy")
         client, daemon = digests(self.debs / "libexec/syzygy"), digests(self.debs / "libexec/syzygyd")
         self.assertLessEqual({"syzygy", "libpq.so.5", "libssl.so.3", "libc.so.6"}, client.keys())
-        self.assertLessEqual({"syzygyd", "libpq.so.5", "libssl.so.3", "libc.so.6"}, daemon.keys())
+        self.assertLessEqual({"syzygyd", "libcurl.so.4", "libpq.so.5", "libssl.so.3", "libc.so.6"}, daemon.keys())
         self.assertEqual(client.items() | daemon.items(), set(both.items()))
         self.assertEqual(digests(self.wheel / "libexec/syzygy"), client)
         self.assertEqual(digests(Path(DIST, "image/client/libexec/syzygy")), client)

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "api/cause.h"
+#include "base/hex.h"
 #include "base/name.h"
 
 namespace syzygy::notify {
@@ -193,9 +194,7 @@ std::string signature_of(std::string_view body, const std::string& secret) {
   unsigned size = 0;
   HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
        reinterpret_cast<const unsigned char*>(body.data()), body.size(), digest.data(), &size);
-  std::string text = "sha256=";
-  for (unsigned i = 0; i < size; ++i) text += fmt::format("{:02x}", digest[i]);
-  return text;
+  return "sha256=" + in_hex({reinterpret_cast<const char*>(digest.data()), size});
 }
 
 }  // namespace syzygy::notify

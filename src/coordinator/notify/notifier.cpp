@@ -43,19 +43,20 @@ struct Sent {
 };
 
 Sent send(const Receiver& to, const Notification& notification, int stop) {
-  const std::string body = body_of(notification, to.format);
-  const std::string signature = to.secret.empty() ? "" : "Syzygy-Signature: " + signature_of(body, to.secret) + "\r\n";
   const auto proxy = proxy_for(to.url, [](const char* name) { return std::getenv(name); });
   if (!proxy) return {false, false, proxy.error().message};
   const std::string via = *proxy ? " (through the proxy " + escape_controls((*proxy)->url.place()) + ")" : "";
-  const auto reply = post(to.url, *proxy, body, signature, to.ca, kPostTimeout, stop);
+  Request request{to.url, *proxy,      {"Content-Type: application/json"}, body_of(notification, to.format),
+                  to.ca,  kPostTimeout};
+  if (!to.secret.empty()) request.headers.push_back("Syzygy-Signature: " + signature_of(request.body, to.secret));
+  const auto reply = post(request, stop);
   if (!reply) return {false, true, reply.error().message + via};
   const int status = reply->status;
   if (status < 300) return {true, false, ""};
   const bool transient = status >= 500 || status == 408 || status == 425 || status == 429;
   const std::string text = status < 400 ? "redirects are not followed; update the URL" : error_text(*reply, to.url);
   return {false, transient, fmt::format("HTTP {}{}{}{}", status, text.empty() ? "" : ": ", text, via),
-          transient ? retry_delay(*reply, store::system_now()) : Duration{0}};
+          transient ? reply->retry_after : Duration{0}};
 }
 
 }  // namespace

@@ -1,235 +1,178 @@
 #include "notify/post.h"
 
+#include <curl/curl.h>
 #include <fmt/format.h>
-#include <netdb.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
+#include <openssl/ssl.h>
 
-#include <boost/asio.hpp>
-#include <boost/asio/ssl.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http.hpp>
-#include <cstring>
-#include <exception>
-#include <limits>
+#include <algorithm>
+#include <array>
+#include <chrono>
 #include <memory>
-#include <optional>
-#include <thread>
+#include <system_error>
 #include <utility>
-#include <vector>
+
+#include "base/name.h"
 
 namespace syzygy::notify {
 namespace {
 
-namespace asio = boost::asio;
-namespace http = boost::beast::http;
-using asio::ip::tcp;
-using Trouble = boost::system::error_code;
-
-constexpr std::uint32_t kHeadBytesMax = 64 << 10;
+constexpr std::size_t kHeadBytesMax = 64 << 10;
 constexpr std::size_t kBodyBytesRead = 4 << 10;
-constexpr auto kAwaitTuple = asio::as_tuple(asio::use_awaitable);
+constexpr int kPollMs = 1'000;  // libcurl returns earlier when it has work
 
-std::unexpected<Error> not_sent(std::string why) {
-  return failure(ErrorCode::kUnavailable, "POST_FAILED", std::move(why));
-}
+using Easy = std::unique_ptr<CURL, decltype(&::curl_easy_cleanup)>;
+using Multi = std::unique_ptr<CURLM, decltype(&::curl_multi_cleanup)>;
+using HeaderList = std::unique_ptr<curl_slist, decltype(&::curl_slist_free_all)>;
 
-// getaddrinfo() cannot be interrupted and takes half a minute if no name server responds, so it runs in a detached
-// thread. Asio's resolver would block until it returns.
-struct Lookup {
-  Lookup() = default;
-  ~Lookup() {
-    if (found != nullptr) ::freeaddrinfo(found);
-    if (done >= 0) ::close(done);
+// What the callbacks collect.
+struct Transfer {
+  CURL* easy = nullptr;
+  Reply reply;  // its status is 0 until the final response's headers are complete
+  std::size_t head_bytes = 0;
+  std::array<char, CURL_ERROR_SIZE> detail{};
+
+  template <class Value>
+  [[nodiscard]] Value info(CURLINFO what) const {
+    Value value{};
+    curl_easy_getinfo(easy, what, &value);
+    return value;
   }
-  Lookup(const Lookup&) = delete;
-  Lookup& operator=(const Lookup&) = delete;
-
-  const int done = ::eventfd(0, EFD_CLOEXEC);
-  int error = 0;
-  addrinfo* found = nullptr;
 };
 
-std::shared_ptr<Lookup> look_up(const Url& url) {
-  auto lookup = std::make_shared<Lookup>();
-  std::thread([lookup, host = url.host, port = url.port] {
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    lookup->error = ::getaddrinfo(host.c_str(), port.c_str(), &hints, &lookup->found);
-    constexpr std::uint64_t kOne = 1;
-    (void)!::write(lookup->done, &kOne, sizeof kOne);
-  }).detach();
-  return lookup;
+std::size_t on_header(char* bytes, std::size_t /*one*/, std::size_t size, void* context) {
+  auto& transfer = *static_cast<Transfer*>(context);
+  transfer.head_bytes += size;
+  if (transfer.head_bytes > kHeadBytesMax) return CURL_WRITEFUNC_ERROR;
+  const std::string_view line(bytes, size);
+  const auto status = transfer.info<long>(CURLINFO_RESPONSE_CODE);
+  if ((line != "\r\n" && line != "\n") || status < 200) return size;
+  transfer.reply.status = static_cast<int>(status);
+  const auto seconds = transfer.info<curl_off_t>(CURLINFO_RETRY_AFTER);
+  transfer.reply.retry_after = std::chrono::seconds(std::clamp<curl_off_t>(seconds, 0, kRetryAfterMax.count()));
+  return status < 400 ? CURL_WRITEFUNC_ERROR : size;  // only a failure's body is worth waiting for
 }
 
-// Waits on a descriptor without owning it.
-class Watched {
- public:
-  Watched(asio::io_context& io, int descriptor) : descriptor_(io, descriptor) {}
-  ~Watched() { descriptor_.release(); }
-  Watched(const Watched&) = delete;
-  Watched& operator=(const Watched&) = delete;
-
-  template <class Token>
-  auto readable(Token&& token) {
-    return descriptor_.async_wait(asio::posix::stream_descriptor::wait_read, std::forward<Token>(token));
-  }
-
- private:
-  asio::posix::stream_descriptor descriptor_;
-};
-
-// `late` is set to the error to report if the timeout expires in the current phase.
-asio::awaitable<Result<void>> connect(asio::io_context& io, tcp::socket& socket, const Url& url, const char*& late) {
-  late = "timed out resolving the host name; check DNS on the daemon's host";
-  const auto lookup = look_up(url);
-  Watched answer(io, lookup->done);
-  co_await answer.readable(kAwaitTuple);
-  std::uint64_t came = 0;  // reading it makes the thread's results visible
-  if (::read(lookup->done, &came, sizeof came) != sizeof came) co_return not_sent(late);
-  late = "timed out waiting for a response; check that the receiver is reachable from the daemon's host";
-  if (lookup->error != 0) {
-    co_return not_sent(std::string("cannot resolve the host name: ") + ::gai_strerror(lookup->error) +
-                       "; check the host name and DNS on the daemon's host");
-  }
-  std::vector<tcp::endpoint> places;
-  for (const addrinfo* one = lookup->found; one != nullptr; one = one->ai_next) {
-    tcp::endpoint& place = places.emplace_back();
-    place.resize(one->ai_addrlen);
-    std::memcpy(place.data(), one->ai_addr, one->ai_addrlen);
-  }
-  const auto [io_error, to] = co_await asio::async_connect(socket, places, kAwaitTuple);
-  if (io_error) co_return not_sent(io_error.message());
-  co_return Result<void>();
+std::size_t on_body(char* bytes, std::size_t /*one*/, std::size_t size, void* context) {
+  std::string& body = static_cast<Transfer*>(context)->reply.body;
+  body.append(bytes, std::min(size, kBodyBytesRead - body.size()));
+  return body.size() < kBodyBytesRead ? size : CURL_WRITEFUNC_ERROR;
 }
 
-asio::awaitable<Result<void>> secure(asio::ssl::stream<tcp::socket&>& stream, const Url& url) {
-  // IP addresses and host names are verified differently.
-  X509_VERIFY_PARAM* expected = ::SSL_get0_param(stream.native_handle());
-  if (::X509_VERIFY_PARAM_set1_ip_asc(expected, url.host.c_str()) != 1) {
-    ::X509_VERIFY_PARAM_set1_host(expected, url.host.data(), url.host.size());
-    SSL_set_tlsext_host_name(stream.native_handle(), url.host.c_str());
-  }
-  const auto [io_error] = co_await stream.async_handshake(asio::ssl::stream_base::client, kAwaitTuple);
-  if (!io_error) co_return Result<void>();
-  const long verdict = ::SSL_get_verify_result(stream.native_handle());
-  if (verdict == X509_V_OK)
-    co_return not_sent("TLS handshake failed: " + io_error.message() + "; check the URL's scheme and port");
-  co_return not_sent(std::string("certificate verification failed: ") + ::X509_verify_cert_error_string(verdict) +
-                     "; check the receiver's certificate, or set ca_file for a private CA");
+// libcurl's own default is a path of the machine that built it, and ignores SSL_CERT_FILE and SSL_CERT_DIR.
+CURLcode trust_system_authorities(CURL* /*easy*/, void* tls, void* /*context*/) {
+  return ::SSL_CTX_set_default_verify_paths(static_cast<SSL_CTX*>(tls)) == 1 ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
 }
 
-std::unexpected<Error> no_reply(const Trouble& io_error) {
-  if (io_error == http::error::end_of_stream || io_error == asio::ssl::error::stream_truncated) {
-    return not_sent("the connection was closed without a response; check the URL's scheme and port");
-  }
-  const bool of_http = io_error.category() == http::make_error_code(http::error::bad_version).category();
-  return not_sent(of_http ? "the response is not HTTP; check the URL's scheme and port" : io_error.message());
-}
+// Returns the error of the first option that libcurl rejects.
+CURLcode configure(Transfer& transfer, const Request& request, const curl_slist* headers) {
+  CURLcode code = CURLE_OK;
+  const auto set = [&](CURLoption option, auto value) {
+    if (code == CURLE_OK) code = curl_easy_setopt(transfer.easy, option, value);
+  };
+  set(CURLOPT_URL, ((request.url.tls ? "https://" : "http://") + request.url.place() + request.url.target).c_str());
+  set(CURLOPT_PATH_AS_IS, 1L);
+  set(CURLOPT_PROTOCOLS_STR, "http,https");
+  set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  set(CURLOPT_USERAGENT, "syzygyd");
+  set(CURLOPT_HTTPHEADER, headers);
+  set(CURLOPT_POSTFIELDS, request.body.c_str());
+  set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.body.size()));
 
-// Fills `reply` as it arrives, so that the status is known even if the body never comes.
-template <class Stream>
-asio::awaitable<Result<void>> ask(Stream& stream, std::string_view request, Reply& reply) {
-  if (const auto [io_error, sent] = co_await asio::async_write(stream, asio::buffer(request), kAwaitTuple); io_error) {
-    co_return not_sent(io_error.message());
-  }
-  boost::beast::flat_buffer buffer(kHeadBytesMax);
-  std::optional<http::response_parser<http::buffer_body>> answer;
-  while (!answer || answer->get().result_int() < 200) {
-    answer.emplace();
-    answer->header_limit(kHeadBytesMax);
-    answer->body_limit(std::numeric_limits<std::uint64_t>::max());
-    const auto [io_error, read] = co_await http::async_read_header(stream, buffer, *answer, kAwaitTuple);
-    if (io_error) co_return no_reply(io_error);
-  }
-  reply.status = static_cast<int>(answer->get().result_int());
-  reply.retry_after = std::string(answer->get()[http::field::retry_after]);
-  if (reply.status < 400) co_return Result<void>();
-  std::string body(kBodyBytesRead, '\0');
-  answer->get().body().data = body.data();
-  answer->get().body().size = body.size();
-  co_await http::async_read(stream, buffer, *answer, kAwaitTuple);
-  reply.body = body.substr(0, body.size() - answer->get().body().size);
-  co_return Result<void>();
-}
+  // Empty strings keep libcurl from reading the environment.
+  set(CURLOPT_NOPROXY, "");
+  set(CURLOPT_PROXY, request.proxy ? fmt::format("http://{}", request.proxy->url.place()).c_str() : "");
+  if (request.proxy) set(CURLOPT_PROXYPORT, std::stol(request.proxy->url.port));  // place() omits port 80
+  if (request.proxy && !request.proxy->login.empty()) set(CURLOPT_PROXYUSERPWD, request.proxy->login.c_str());
+  set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
 
-std::string proxy_headers(const Proxy& proxy) {
-  return proxy.authorization.empty() ? "" : "Proxy-Authorization: " + proxy.authorization + "\r\n";
-}
-
-// Connects to the proxy and, for HTTPS, has it open a tunnel to the receiver.
-asio::awaitable<Result<void>> connect_through(asio::io_context& io, tcp::socket& socket, const Proxy& proxy,
-                                              const Url& url, const char*& late) {
-  Result<void> ok = co_await connect(io, socket, proxy.url, late);
-  if (ok && url.tls) {
-    const std::string request =
-        fmt::format("CONNECT {0}:{1} HTTP/1.1\r\nHost: {0}:{1}\r\nUser-Agent: syzygyd\r\n{2}\r\n",
-                    url.host.contains(':') ? "[" + url.host + "]" : url.host, url.port, proxy_headers(proxy));
-    Reply reply;
-    ok = co_await ask(socket, request, reply);
-    if (ok && reply.status >= 300) ok = not_sent(fmt::format("the proxy returned {} for CONNECT", reply.status));
-  }
-  co_return ok;
-}
-
-asio::awaitable<Result<void>> exchange(asio::io_context& io, const Url& url, const std::optional<Proxy>& proxy,
-                                       std::string_view request, const std::string& ca, Reply& reply,
-                                       const char*& late) {
-  tcp::socket socket(io);
-  auto connecting = proxy ? connect_through(io, socket, *proxy, url, late) : connect(io, socket, url, late);
-  if (auto ok = co_await std::move(connecting); !ok) co_return ok;
-  if (!url.tls) co_return co_await ask(socket, request, reply);
-  asio::ssl::context context(asio::ssl::context::tls_client);
-  context.set_options(asio::ssl::context::no_tlsv1 | asio::ssl::context::no_tlsv1_1);
-  context.set_verify_mode(asio::ssl::verify_peer);
-  Trouble unread;  // then no certificate is accepted
-  if (ca.empty()) {
-    context.set_default_verify_paths(unread);
+  set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
+  set(CURLOPT_CAINFO, nullptr);
+  set(CURLOPT_CAPATH, nullptr);  // or the system's authorities would count beside ca_file
+  if (request.ca.empty()) {
+    set(CURLOPT_SSL_CTX_FUNCTION, &trust_system_authorities);
   } else {
-    context.add_certificate_authority(asio::buffer(ca), unread);
+    std::string pem = request.ca;
+    curl_blob blob{pem.data(), pem.size(), CURL_BLOB_COPY};
+    set(CURLOPT_CAINFO_BLOB, &blob);
   }
-  asio::ssl::stream<tcp::socket&> stream(socket, context);
-  if (auto ok = co_await secure(stream, url); !ok) co_return std::unexpected(ok.error());
-  co_return co_await ask(stream, request, reply);
+
+  set(CURLOPT_TIMEOUT_MS, static_cast<long>(request.timeout.count()));
+  set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_QUICK_EXIT, 1L);  // do not wait for getaddrinfo(), which takes half a minute without a name server
+  set(CURLOPT_ERRORBUFFER, transfer.detail.data());
+  set(CURLOPT_HEADERFUNCTION, &on_header);
+  set(CURLOPT_HEADERDATA, &transfer);
+  set(CURLOPT_WRITEFUNCTION, &on_body);
+  set(CURLOPT_WRITEDATA, &transfer);
+  return code;
+}
+
+// Like curl_easy_perform(), but returns CURLE_ABORTED_BY_CALLBACK as soon as `stop` is readable.
+CURLcode perform(CURL* easy, int stop) {
+  const Multi multi(::curl_multi_init(), &::curl_multi_cleanup);
+  if (::curl_multi_add_handle(multi.get(), easy) != CURLM_OK) return CURLE_FAILED_INIT;
+#if CURL_AT_LEAST_VERSION(8, 20, 0)  // where the resolver's threads belong to this handle
+  curl_multi_setopt(multi.get(), CURLMOPT_QUICK_EXIT, 1L);
+#endif
+  curl_waitfd stopped{stop, CURL_WAIT_POLLIN, 0};
+  int left = 1;
+  while (stopped.revents == 0 && ::curl_multi_perform(multi.get(), &left) == CURLM_OK && left > 0) {
+    if (::curl_multi_poll(multi.get(), &stopped, stop < 0 ? 0 : 1, kPollMs, nullptr) != CURLM_OK) break;
+  }
+  CURLcode code = stopped.revents != 0 ? CURLE_ABORTED_BY_CALLBACK : CURLE_FAILED_INIT;
+  if (const CURLMsg* done = ::curl_multi_info_read(multi.get(), &left)) code = done->data.result;
+  ::curl_multi_remove_handle(multi.get(), easy);
+  return code;
+}
+
+// libcurl's detail may quote a URL, so it is shown only for TLS errors, where it names at most the host.
+std::string why_not_sent(CURLcode code, const Transfer& transfer) {
+  if (const auto status = transfer.info<long>(CURLINFO_HTTP_CONNECTCODE); status >= 300)
+    return fmt::format("the proxy returned {} for CONNECT", status);
+  if (transfer.head_bytes > kHeadBytesMax) return "the response's headers exceed 64 KiB; check the URL";
+  const std::string detail = escape_controls(transfer.detail.data());
+  switch (code) {
+    case CURLE_ABORTED_BY_CALLBACK:
+      return "the daemon is shutting down";
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_RESOLVE_PROXY:
+      return "cannot resolve the host name; check the host name and DNS on the daemon's host";
+    case CURLE_OPERATION_TIMEDOUT:
+      return "timed out waiting for a response; check DNS, and that the receiver is reachable from the daemon's host";
+    case CURLE_PEER_FAILED_VERIFICATION:
+      return "certificate verification failed: " + detail +
+             "; check the receiver's certificate, or set ca_file for a private CA";
+    case CURLE_SSL_CACERT_BADFILE:
+      return "the CA certificates cannot be read; check that ca_file holds PEM certificates";
+    case CURLE_SSL_CONNECT_ERROR:
+      return "TLS handshake failed: " + detail + "; check the URL's scheme and port";
+    case CURLE_GOT_NOTHING:
+      return "the connection was closed without a response; check the URL's scheme and port";
+    case CURLE_OK:                    // the headers never ended
+    case CURLE_UNSUPPORTED_PROTOCOL:  // libcurl takes other bytes for HTTP/0.9
+    case CURLE_WEIRD_SERVER_REPLY:
+      return "the response is not HTTP; check the URL's scheme and port";
+    default:
+      const auto error = static_cast<int>(transfer.info<long>(CURLINFO_OS_ERRNO));
+      return error != 0 ? std::generic_category().message(error) : ::curl_easy_strerror(code);
+  }
 }
 
 }  // namespace
 
-Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::string_view body,
-                   std::string_view more_headers, const std::string& ca, Duration timeout, int stop) {
-  const bool forwarded = proxy && !url.tls;  // the proxy reads the request itself
-  const std::string request = fmt::format(
-      "POST {}{} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n"
-      "User-Agent: syzygyd\r\nConnection: close\r\n{}{}\r\n{}",
-      forwarded ? "http://" + url.place() : "", url.target, url.place(), body.size(),
-      forwarded ? proxy_headers(*proxy) : "", more_headers, body);
-  Reply reply;
-  asio::io_context io(1);
-  asio::cancellation_signal cancel;
-  std::string cut_short;
-  const char* late = "";
-  const char* stops = "the daemon is shutting down";
-  const auto end = [&](const char*& why) {
-    return [&](const Trouble& io_error) {
-      if (io_error || !cut_short.empty()) return;
-      cut_short = why;
-      cancel.emit(asio::cancellation_type::terminal);
-    };
-  };
-  asio::steady_timer timer(io, timeout);
-  timer.async_wait(end(late));
-  std::optional<Watched> stopped;
-  if (stop >= 0) stopped.emplace(io, stop).readable(end(stops));
-  Result<void> ended;
-  const auto take = [&](const std::exception_ptr& cancelled, Result<void> came) {
-    ended = !cut_short.empty() || cancelled ? not_sent(cut_short) : std::move(came);
-    io.stop();
-  };
-  asio::co_spawn(io, exchange(io, url, proxy, request, ca, reply, late),
-                 asio::bind_cancellation_slot(cancel.slot(), take));
-  io.run();
-  if (!ended && reply.status == 0) return std::unexpected(std::move(ended.error()));
-  return reply;
+Result<Reply> post(const Request& request, int stop) {
+  static const CURLcode kInitialized = ::curl_global_init(CURL_GLOBAL_DEFAULT);
+  HeaderList headers(nullptr, &::curl_slist_free_all);
+  headers.reset(::curl_slist_append(nullptr, "Expect:"));  // send a large body without asking first
+  for (const std::string& header : request.headers)
+    headers.reset(::curl_slist_append(headers.release(), header.c_str()));
+  Transfer transfer;  // outlives the handle, which points to it
+  const Easy easy(::curl_easy_init(), &::curl_easy_cleanup);
+  transfer.easy = easy.get();
+  CURLcode code = kInitialized == CURLE_OK ? configure(transfer, request, headers.get()) : kInitialized;
+  if (code == CURLE_OK) code = perform(easy.get(), stop);
+  if (transfer.reply.status != 0) return std::move(transfer.reply);
+  return failure(ErrorCode::kUnavailable, "POST_FAILED", why_not_sent(code, transfer));
 }
 
 }  // namespace syzygy::notify

@@ -1,4 +1,4 @@
-// post.h - sends one HTTP/1.1 POST from the calling thread, on its own connection.
+// post.h - sends one HTTP/1.1 POST with libcurl, from the calling thread, on its own connection.
 //
 // Certificates are verified, also through a proxy. Redirects are not followed, and interim replies (1xx) are skipped.
 // REQUIRES: SIGPIPE is ignored.
@@ -6,7 +6,7 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "notify/proxy.h"
@@ -15,9 +15,17 @@
 
 namespace syzygy::notify {
 
+struct Request {
+  Url url;
+  std::optional<Proxy> proxy;
+  std::vector<std::string> headers;  // "Name: value"
+  std::string body;
+  std::string ca;       // PEM; empty: the system's
+  Duration timeout{0};  // of the whole exchange
+};
+
 // The request is cancelled when the descriptor `stop` becomes readable; -1: none. Errors: kUnavailable POST_FAILED; the
 // message contains neither the path nor the body.
-Result<Reply> post(const Url& url, const std::optional<Proxy>& proxy, std::string_view body,
-                   std::string_view more_headers, const std::string& ca, Duration timeout, int stop);
+Result<Reply> post(const Request& request, int stop);
 
 }  // namespace syzygy::notify

@@ -1,14 +1,12 @@
 #include "notify/proxy.h"
 
 #include <arpa/inet.h>
-#include <openssl/evp.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <string_view>
 
-#include "address/address.h"
 #include "base/text.h"
 
 namespace syzygy::notify {
@@ -60,22 +58,12 @@ bool is_exempt(const Url& url, const std::string& no_proxy) {
   return false;
 }
 
-std::string base64(const std::string& bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  text.resize(static_cast<std::size_t>(::EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                                                         reinterpret_cast<const unsigned char*>(bytes.data()),
-                                                         static_cast<int>(bytes.size()))));
-  return text;
-}
-
 std::optional<Proxy> read_proxy(std::string_view text) {
   if (text.starts_with("http://")) text.remove_prefix(7);
   if (text.contains("://")) return std::nullopt;
   Proxy proxy;
   if (const std::size_t at = text.rfind('@'); at != std::string_view::npos) {
-    std::string login;
-    if (!address::decode(text.substr(0, at), login)) return std::nullopt;
-    proxy.authorization = "Basic " + base64(login + (text.substr(0, at).contains(':') ? "" : ":"));
+    proxy.login = text.substr(0, at);
     text.remove_prefix(at + 1);
   }
   auto url = read_url("http://" + std::string(text));

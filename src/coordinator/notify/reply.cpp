@@ -1,9 +1,6 @@
 #include "notify/reply.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cstdint>
-#include <ctime>
 #include <functional>
 #include <string_view>
 #include <vector>
@@ -19,19 +16,6 @@ constexpr std::size_t kErrorTextBytesMax = 200;
 constexpr std::size_t kSecretBytesMin = 4;
 
 }  // namespace
-
-Duration retry_delay(const Reply& reply, Instant now) {
-  const std::string& text = reply.retry_after;
-  Duration delay{0};
-  if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos) {
-    std::uint32_t seconds = UINT32_MAX;  // stays if the number is larger
-    std::from_chars(text.data(), text.data() + text.size(), seconds);
-    delay = std::chrono::seconds(seconds);
-  } else if (std::tm date{}; ::strptime(text.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &date) != nullptr) {
-    delay = Duration{::timegm(&date) * 1'000 - now.ms};
-  }
-  return std::clamp(delay, Duration{0}, kRetryAfterMax);
-}
 
 std::string error_text(const Reply& reply, const Url& url) {
   std::string text(trim(reply.body));

@@ -1,6 +1,7 @@
 // reply.h - a receiver's HTTP response and its interpretation. Pure.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "base/time.h"
@@ -8,16 +9,13 @@
 
 namespace syzygy::notify {
 
-inline constexpr Duration kRetryAfterMax{3'600'000};  // a longer Retry-After is shortened to this
+inline constexpr std::chrono::seconds kRetryAfterMax{3'600};  // a longer Retry-After is shortened to this
 
 struct Reply {
   int status = 0;
-  std::string retry_after;  // the header's value
+  Duration retry_after{0};  // zero if the header is missing or invalid
   std::string body;         // the first bytes, and only for a failure
 };
-
-// From seconds or an HTTP date; zero if the header is missing or invalid.
-Duration retry_delay(const Reply& reply, Instant now);
 
 // One short line for the log; empty for an HTML page. Receivers often echo the request's path, which may be the secret,
 // so the parts of `url` are removed.

@@ -4,6 +4,7 @@ Run by ctest (e2e_daemon_proxies) through in_venv.py. $SYZYGYD and $SYZYGY name 
 """
 
 import base64
+import email.utils
 import http.client
 import http.server
 import json
@@ -16,6 +17,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import time
 import unittest
 from pathlib import Path
 from typing import Any, List, Optional, Tuple
@@ -112,6 +114,25 @@ class Notifications(Case):
         self.assertNotIn("sesame", run.out + run.err)
         self.assertEqual(len(webhook.posted), 1)
 
+    def test_ca_file_replaces_the_authorities_of_the_system(self) -> None:
+        certificate, key = self_signed(f"{self.directory}/hooks", "localhost")
+        other, _ = self_signed(f"{self.directory}/other", "other.invalid")
+        webhook = self.closing(Webhook(certificate=self.write("both.pem", Path(certificate).read_text() + Path(key).read_text())))
+        receiver = f'url = "https://localhost:{webhook.port}/in/sesame"'
+        self.assertEqual(self.send_test(receiver, SSL_CERT_FILE=certificate).code, 0)
+        for ca_file, said in ((other, "certificate verification failed"), (self.write("notes", "no PEM"), "holds PEM certificates")):
+            run = self.send_test(f'{receiver}\nca_file = "{ca_file}"', SSL_CERT_FILE=certificate)
+            self.assertIn(said, run.out)
+            self.assertNotIn("sesame", run.out + run.err)
+        self.assertEqual(len(webhook.posted), 1)
+
+    def test_only_the_documented_variables_choose_a_proxy(self) -> None:
+        proxy, local = self.closing(Webhook()), self.closing(Webhook())
+        self.assertEqual(self.send_test(f'url = "{local.url}/a/../in"', ALL_PROXY=proxy.url).code, 0)
+        self.assertEqual(([one.path for one in local.posted], proxy.posted), (["/a/../in"], []))
+        self.assertEqual(self.send_test('url = "http://hooks.invalid/in"', HTTP_PROXY=proxy.url).code, 0)
+        self.assertNotIn("Proxy-Authorization", proxy.posted[0].headers)
+
     def test_plain_http_is_forwarded_except_to_the_loopback(self) -> None:
         proxy, local = self.closing(Webhook()), self.closing(Webhook())
         address = proxy.url.replace("//", "//ops:open%20sesame@")
@@ -131,6 +152,8 @@ class Notifications(Case):
             (missing + b"Transfer-Encoding: chunked\r\n\r\n3\r\nno_\r\n4\r\nteam\r\n0\r\n\r\n", "HTTP 404: no_team"),
             (missing + b"\r\nCannot POST /in/sesame", "HTTP 404: Cannot POST /in/***"),
             (missing + b"Content-Length: 99999999\r\n\r\n" + b"x" * 8000, "HTTP 404: " + "x" * 200),
+            (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n", "delivered"),
+            (b"HTTP/1.1 200 OK\r\n" + (b"Link: " + b"a" * 999 + b"\r\n") * 70 + b"\r\n", "headers exceed 64 KiB; check the URL"),
         ):
             with self.subTest(said=said):
                 webhook = self.closing(Webhook(lambda n, reply=reply: reply))
@@ -145,6 +168,15 @@ class Notifications(Case):
         wait_until("both are delivered", lambda: len(webhook.posted) == 3)
         self.assertGreaterEqual(webhook.posted[1].at - webhook.posted[0].at, 3)
         self.assertEqual(sorted(json.loads(one.body)["target"] for one in webhook.posted[1:]), ["a", "b"])
+
+    def test_retry_after_may_be_a_date(self) -> None:
+        def limited() -> bytes:
+            return f"HTTP/1.1 503 Unavailable\r\nRetry-After: {email.utils.formatdate(time.time() + 4, usegmt=True)}\r\n\r\n".encode()
+
+        webhook = self.closing(Webhook(lambda n: limited() if n == 1 else OK))
+        self.fail_round(self.closing(Daemon("--config", self.write("syzygyd.toml", f'[[notify]]\nurl = "{webhook.url}"\n'))), "a")
+        wait_until("it is delivered", lambda: len(webhook.posted) == 2)
+        self.assertGreaterEqual(webhook.posted[1].at - webhook.posted[0].at, 2)
 
     def test_the_url_file_is_read_for_each_message(self) -> None:
         webhook = self.closing(Webhook())
