@@ -1,6 +1,5 @@
-// Baselines written by released versions must keep matching after messages are reworded. The expected values come from
-// a build with the released wording: if a test here fails, extend rules/linter/fingerprint.cpp instead of changing
-// them.
+// Stored baselines must keep matching after messages are reworded. If a test here fails, extend
+// rules/linter/fingerprint.cpp instead of changing the expected values.
 #include "migration/rules/linter/fingerprint.h"
 
 #include <gtest/gtest.h>
@@ -14,6 +13,7 @@
 #include "migration/rules/rules.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
+#include "migration/source/text.h"
 #include "tests/paths.h"
 
 namespace syzygy::migration {
@@ -85,7 +85,13 @@ TEST(Fingerprints, OfUnreadableFilesMatchTheReleasedOnes) {
   }
 }
 
-// The message names the parser's version, which differed between the released builds.
+TEST(Fingerprints, OfAFileThatIsNotUtf8MatchBothEncodingsThatBaselinesName) {
+  const Finding finding = refused_file(clean_text("SELECT 'caf\xE9';", "m/1_a.sql").error(), {}).value();
+  EXPECT_EQ(finding.fingerprint, "04e24fea331ee298");
+  EXPECT_EQ(finding.other_fingerprint, "582a153283d5ae16");
+}
+
+// The message names the parser's version, and a baseline may have the fingerprint of another.
 TEST(Fingerprints, OfSyntaxErrorsHashTheReleasedWording) {
   const Finding finding = lint({plain_migration("1", "ALTER TABEL t")}, {true}, {}).findings.at(0);
   const std::string released = released_wording(kNotUnderstood, finding.message);

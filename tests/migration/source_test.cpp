@@ -180,13 +180,10 @@ TEST_F(Source, BadTextNamesFileAndLine) {
   } cases[] = {
       {std::string("SELECT\n1\0", 9), "1_a.sql:2: the file contains a NUL byte"},
       {"a\nb\n\xff", "1_a.sql:3: the file is not valid UTF-8"},
-      {"SELECT 'caf\xE9'", "iconv -f LATIN1 -t UTF-8"},
-      {"SELECT '12 \x80, \x93"
-       "best\x94'",
-       "iconv -f WINDOWS-1252 -t UTF-8"},
-      {"SELECT 1;\nSELECT '12 \xC2\x80'", "1_a.sql:2: there is a control character from U+0080 to U+009F"},
+      {"SELECT 'caf\xE9'", "save it as UTF-8"},
       {std::string("\xFF\xFE S\0", 5), "UTF-16"},
       {"a\nb\rc", "1_a.sql:2: a carriage return"},
+      {"a\r\nb\r\r\n", "1_a.sql:2: a carriage return"},
   };
   for (const auto& c : cases) {
     const Error error = refusal_of_text(c.text);

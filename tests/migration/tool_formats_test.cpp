@@ -181,6 +181,18 @@ TEST_F(ToolFormats, Diesel) {
             "00000000000000 diesel_initial_setup: SELECT 1; / SELECT 2;\n20240131093000 index: SELECT 3;*\n");
 }
 
+TEST_F(ToolFormats, DieselsMetadataIsToml) {
+  write("1_a/up.sql", "SELECT 1;");
+  write("1_a/metadata.toml", "\xEF\xBB\xBF\"run_in_transaction\" = false\r\n");
+  EXPECT_EQ(said("diesel"), "1 a: SELECT 1;*\n");
+  write("1_a/metadata.toml", "[other]\nrun_in_transaction = false\n");
+  EXPECT_EQ(said("diesel"), "1 a: SELECT 1;\n");
+  write("1_a/metadata.toml", "\nrun_in_transaction = False\n");
+  EXPECT_THAT(notes(), ElementsAre(HasSubstr("metadata.toml is skipped: line 2 is not valid TOML")));
+  write("1_a/metadata.toml", "\xFF\xFEr");
+  EXPECT_THAT(notes(), ElementsAre(HasSubstr("metadata.toml is skipped: it is UTF-16; save it as UTF-8")));
+}
+
 TEST_F(ToolFormats, SqlxWithFilesOfBothKinds) {
   write("0003_a.up.sql", "SELECT 1;");
   write("0003_a.down.sql", "SELECT 2;");

@@ -26,14 +26,7 @@ constexpr std::string_view kAcceptedHeading =
     "# Written by syzygy capture --accept. These changes to a migration's code do not affect its captured SQL.\n";
 
 std::string hash_of_code(std::string_view code) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (code.starts_with(kByteOrderMark)) code.remove_prefix(kByteOrderMark.size());
-  std::string text;
-  for (const char c : code) {
-    if (c == '\n' && text.ends_with('\r')) text.pop_back();
-    text += c;
-  }
-  return sha256_hex(text).substr(0, kSourceHashDigits);
+  return sha256_hex(normalize_text(std::string(code))).substr(0, kSourceHashDigits);
 }
 
 std::set<std::string> acceptances_in(std::string_view accepted) {

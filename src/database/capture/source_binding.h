@@ -2,7 +2,7 @@
 //
 //   -- source db/migrate/012_add_votes.rb sha256:3f9a0c61d09e5b27
 //
-// The line is an ordinary comment, because released clients reject an unknown marker. A file without it is not
+// The line is an ordinary comment, not a marker, because it does not affect how the file runs. A file without it is not
 // compared. Accepting a change never touches the SQL file, whose checksum may be in a history; it adds a line to
 // kAcceptedSourcesFile instead. Both formats are stored. Only the functions that take a Tool or a path do I/O.
 #pragma once

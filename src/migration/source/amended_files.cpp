@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/name.h"
+#include "base/text_decoding.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/text.h"
 
@@ -77,7 +78,6 @@ std::vector<LaidFile> withdrawn_files(const Listing& listing, const Format& form
 }
 
 LaidFile corrected_file(const SourceFile& file, const Amendment& amendment) {
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   std::string bytes = file.raw();
   std::size_t at = bytes.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
   // sqlx and Atlas read these only in the first line.

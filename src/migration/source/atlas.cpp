@@ -1,5 +1,7 @@
 // Atlas' directories: 20240131093000_name.sql, `-- atlas:txmode none`, and atlas.sum, which must agree with the files.
 #include <algorithm>
+#include <boost/archive/iterators/base64_from_binary.hpp>
+#include <boost/archive/iterators/transform_width.hpp>
 #include <map>
 
 #include "base/name.h"
@@ -16,16 +18,10 @@ constexpr std::string_view kSumFile = "atlas.sum";
 bool recognises_atlas(const Listing& listing) { return listing.others.contains(std::string(kSumFile)); }
 
 std::string base64(std::string_view bytes) {
-  static constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    const std::size_t have = std::min<std::size_t>(3, bytes.size() - i);
-    for (std::size_t j = 0; j < 3; ++j) {
-      group = group << 8 | (j < have ? static_cast<unsigned char>(bytes[i + j]) : 0U);
-    }
-    for (std::size_t j = 0; j < 4; ++j) text.push_back(j <= have ? kDigits[group >> (18 - 6 * j) & 63] : '=');
-  }
+  namespace iterators = boost::archive::iterators;
+  using Digits = iterators::base64_from_binary<iterators::transform_width<const char*, 6, 8>>;
+  std::string text(Digits(bytes.data()), Digits(bytes.data() + bytes.size()));
+  text.resize((text.size() + 3) / 4 * 4, '=');
   return text;
 }
 

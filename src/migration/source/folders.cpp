@@ -1,9 +1,12 @@
 // Formats with a folder for each migration. Prisma: 20240131093000_name/migration.sql. Diesel:
 // 2024-01-31-093000_name/up.sql, down.sql, and run_in_transaction in its metadata.toml.
+#include <toml++/toml.h>
+
 #include <algorithm>
 
 #include "base/name.h"
 #include "base/sha256.h"
+#include "base/text_decoding.h"
 #include "migration/source/drizzle.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
@@ -131,15 +134,21 @@ bool certainly_diesel(const Listing& listing) {
   });
 }
 
-// Its metadata.toml has one key that changes how the migration runs.
-bool runs_outside(const Listing& listing, std::string_view folder) {
+// Its metadata.toml has one key that changes how the migration runs. Diesel also ignores a file that it cannot parse.
+bool runs_outside(const Listing& listing, const SourceOptions& options, std::string_view folder) {
   const auto found = listing.others.find(std::string(folder) + "/metadata.toml");
   if (found == listing.others.end()) return false;
-  return std::ranges::any_of(lines_of(found->second), [](const Line& line) {
-    std::string text(line.text.substr(0, line.text.find('#')));
-    std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\r'; });
-    return text == "run_in_transaction=false";
-  });
+  const auto skip = [&](const std::string& why) {
+    note_skipped(options, listing.path / found->first, why);
+    return false;
+  };
+  const auto text = decode_text(found->second);
+  if (!text) return skip("it " + text.error());
+  try {
+    return !toml::parse(*text)["run_in_transaction"].value_exact<bool>().value_or(true);
+  } catch (const toml::parse_error& error) {
+    return skip("line " + std::to_string(error.source().begin.line) + " is not valid TOML; correct it");
+  }
 }
 
 Result<std::vector<Migration>> read_diesel(const Listing& listing, const SourceOptions& options) {
@@ -155,7 +164,7 @@ Result<std::vector<Migration>> read_diesel(const Listing& listing, const SourceO
     if (!check_name("step", folder.named.number)) {
       return bad_name(file, "the name of its folder has no version before the first _; rename the folder");
     }
-    folder.outside = runs_outside(listing, folder.name);
+    folder.outside = runs_outside(listing, options, folder.name);
     migrations.push_back(read_folder(listing, options, folder));
   }
   if (migrations.empty()) return nothing_in(listing, "up.sql");

@@ -13,6 +13,7 @@
 #include "base/sha256.h"
 #include "base/shell.h"
 #include "base/text.h"
+#include "base/text_decoding.h"
 #include "migration/source/formats.h"
 #include "migration/source/markers.h"
 #include "migration/source/released_steps.h"
@@ -114,8 +115,6 @@ bool differs_only_in_blanks(Dialect dialect, const StepsFile& file, const std::s
   const std::string bare(text.substr(0, text.find_last_not_of('\n') + 1));
   return sha256_hex(bare).starts_with(file.source) || sha256_hex(bare + '\n').starts_with(file.source);
 }
-
-bool is_utf16(std::string_view bytes) { return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF"); }
 
 // A clause about a file that lacks the line with its checksums.
 std::string why_without_source(std::string_view bytes) {

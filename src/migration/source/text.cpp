@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "base/name.h"
+#include "base/text_decoding.h"
 #include "migration/source/source.h"
 
 namespace syzygy::migration {
@@ -51,10 +52,8 @@ Result<std::string> clean_text(std::string bytes, std::string_view path) {
   const auto bad = [&](std::size_t line, const std::string& why) {
     return refuse(ErrorCode::kInvalidArgument, "MIGRATIONS_BAD_TEXT", path, why, line);
   };
-  if (bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF")) {
-    return bad(1, "the file is UTF-16; save it as UTF-8 (iconv -f UTF-16 -t UTF-8)");
-  }
-  if (bytes.starts_with("\xEF\xBB\xBF")) bytes.erase(0, 3);
+  if (is_utf16(bytes)) return bad(1, "the file is UTF-16; save it as UTF-8 (iconv -f UTF-16 -t UTF-8)");
+  bytes = normalize_text(std::move(bytes));
   if (const auto nul = bytes.find('\0'); nul != std::string::npos) {
     return bad(line_of(bytes, nul), "the file contains a NUL byte, which no SQL text can; save it as plain UTF-8");
   }
@@ -68,31 +67,14 @@ Result<std::string> clean_text(std::string bytes, std::string_view path) {
       rest.remove_prefix(end + 1);
       ++line;
     }
-    // Latin-1 has nothing from 80 to 9F, where Windows has the euro sign and its quotes.
-    const bool windows =
-        std::ranges::any_of(bytes, [](char c) { return (static_cast<unsigned char>(c) & 0xE0) == 0x80; });
-    return bad(line, std::string("the file is not valid UTF-8; convert it (iconv -f ") +
-                         (windows ? "WINDOWS-1252" : "LATIN1") + " -t UTF-8, or whatever it was saved as)");
+    return bad(line, "the file is not valid UTF-8; save it as UTF-8");
   }
-  for (auto at = bytes.find('\xC2'); at != std::string::npos; at = bytes.find('\xC2', at + 1)) {
-    if ((static_cast<unsigned char>(bytes[at + 1]) & 0xE0) != 0x80) continue;
-    return bad(line_of(bytes, at),
-               "there is a control character from U+0080 to U+009F, which usually means that a Windows-1252 file was "
-               "converted as LATIN1; convert it again (iconv -f UTF-8 -t LATIN1, then iconv -f WINDOWS-1252 -t UTF-8)");
+  if (const auto carriage_return = bytes.find('\r'); carriage_return != std::string::npos) {
+    return bad(line_of(bytes, carriage_return),
+               "a carriage return is not followed by a line feed; use LF or CR LF at the end of lines, and chr(13) "
+               "or char(13) where one is data");
   }
-  if (!bytes.contains('\r')) return bytes;
-  std::string text;
-  text.reserve(bytes.size());
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    if (bytes[i] != '\r') {
-      text.push_back(bytes[i]);
-    } else if (i + 1 == bytes.size() || bytes[i + 1] != '\n') {
-      return bad(line_of(bytes, i),
-                 "a carriage return is not followed by a line feed; use LF or CR LF at the end of lines, and chr(13) "
-                 "or char(13) where one is data");
-    }
-  }
-  return text;
+  return bytes;
 }
 
 Result<std::string> read_bytes(const std::filesystem::path& path) {

@@ -1,4 +1,4 @@
-// text_decoding.h - decodes a small hand-edited text file, such as a token, a password or a list.
+// text_decoding.h - undoes what editors add to a text file, such as a migration, a token or a list.
 //
 // Editors may add a byte-order mark, end lines with CR LF, or save as UTF-16; `echo` adds a line break. Pure.
 #pragma once
@@ -11,19 +11,32 @@
 
 namespace syzygy {
 
-// Removes a UTF-8 byte-order mark and converts CR LF to LF. The error is a predicate, to follow the file's name.
-inline std::expected<std::string, std::string> decode_text(std::string_view bytes) {
-  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
-    return std::unexpected("is UTF-16; save it as UTF-8");
-  }
-  if (bytes.contains('\0')) return std::unexpected("contains NUL bytes, as UTF-16 does; save it as UTF-8 text");
-  if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+
+// Whether the file starts with the byte-order mark of UTF-16, as one that Windows PowerShell writes does.
+constexpr bool is_utf16(std::string_view bytes) {
+  return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF");
+}
+
+// Removes a UTF-8 byte-order mark and converts CR LF to LF. Stored checksums are taken of the result.
+inline std::string normalize_text(std::string bytes) {
+  if (bytes.starts_with(kByteOrderMark)) bytes.erase(0, kByteOrderMark.size());
+  if (!bytes.contains('\r')) return bytes;
   std::string text;
   text.reserve(bytes.size());
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    if (bytes[i] != '\r' || (i + 1 < bytes.size() && bytes[i + 1] != '\n')) text.push_back(bytes[i]);
+  for (const char c : bytes) {
+    if (c == '\n' && text.ends_with('\r')) text.pop_back();
+    text.push_back(c);
   }
   return text;
+}
+
+// The same for a small file that must be text. The error is a predicate, to follow the file's name.
+inline std::expected<std::string, std::string> decode_text(std::string_view bytes) {
+  if (is_utf16(bytes)) return std::unexpected("is UTF-16; save it as UTF-8");
+  if (bytes.contains('\0')) return std::unexpected("contains NUL bytes, as UTF-16 does; save it as UTF-8 text");
+  if (bytes.ends_with('\r')) bytes.remove_suffix(1);
+  return normalize_text(std::string(bytes));
 }
 
 // Strips surrounding blanks and empty lines.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text_decoding.h"
 #include "base/utf8.h"
 #include "migration/source/steps.h"
 #include "workflow/edit/split_directory.h"
@@ -26,7 +27,7 @@ migration::Place statement_start(migration::Dialect dialect, const migration::Sc
 
 // Returns the number of lines that it adds.
 std::size_t insert_comment(std::string& bytes, migration::Place place, const std::string& comments) {
-  std::size_t begin = bytes.starts_with("\xEF\xBB\xBF") ? 3 : 0;
+  std::size_t begin = bytes.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
   for (std::size_t line = 1; line < place.line; ++line) begin = bytes.find('\n', begin) + 1;
   const std::string before = bytes.substr(begin, character_offset(std::string_view(bytes).substr(begin), place.column));
   const std::string line_break = bytes.contains("\r\n") ? "\r\n" : "\n";

@@ -50,6 +50,7 @@ class Locations(JavaProject):
             {"build.gradle.kts": 'flyway { locations = arrayOf("filesystem:$projectDir/src/main/resources/sql/common", "sql/p*") }'},
             {"flyway.conf": f"flyway.locations=filesystem:{RESOURCES}/sql/?o*"},
             {"flyway.toml": f'[flyway]\nlocations = ["filesystem:{RESOURCES}/sql/?o*"]'},
+            {"flyway.toml": "[ flyway ]\n'locations' = [\n  'sql/common', # 'sql'\n  '''sql/postgresql''',\n]"},
         ):
             with self.subTest(files):
                 self.start({**FOLDERS, **files})

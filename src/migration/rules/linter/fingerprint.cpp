@@ -189,15 +189,14 @@ constexpr auto kRewordedFileErrors = std::to_array<Rewording>({
     {"; the symbolic link is broken: replace it with the file",
      "; a symbolic link leads nowhere: replace it by the file"},
     {"a carriage return is not followed by a line feed", "a carriage return stands without a line feed"},
-    {", which usually means that a Windows-1252 file was converted as LATIN1; convert it again (",
-     ", which is what a Windows file has for its euro sign and quotes once it was converted as if it were LATIN1; "
-     "convert it back and rightly ("},
+    {"the file is not valid UTF-8; save it as UTF-8",
+     "the file is not valid UTF-8; convert it (iconv -f LATIN1 -t UTF-8, or whatever it was saved as)"},
     {"\" is a psql command, not SQL; ", "\" is a command of psql, which the server does not know; "},
     {" is a command of the sqlite3 shell, not SQL; write SQL instead",
      " is a command of the sqlite3 shell, which the library does not know; write SQL instead"},
     {" needs a data stream, which a migration does not have; write INSERT",
      " moves its data beside the SQL, as psql does it; a migration cannot: write INSERT"},
-    // Hints that the released messages did not have.
+    // Hints that the hashed wording lacks.
     {"; keep only one of them", ""},
     {". The file then runs only when its text changes, not at every deployment", ""},
     {". Once restored, a pending migration will run", ""},
@@ -268,6 +267,12 @@ std::string wording_of_source_builds(const Rule& rule, std::string_view message)
   static constexpr auto kGrammar = std::to_array<Rewording>({{"PostgreSQL 17's grammar", "PostgreSQL 15's grammar"}});
   static const Translator kTranslator(kGrammar);
   return kTranslator.translate(released_wording(rule, message));
+}
+
+std::string wording_as_windows_1252(std::string_view message) {
+  static constexpr auto kEncoding = std::to_array<Rewording>({{"iconv -f LATIN1 ", "iconv -f WINDOWS-1252 "}});
+  static const Translator kTranslator(kEncoding);
+  return kTranslator.translate(released_wording(kUnreadable, message));
 }
 
 std::string wording_as_narrowing(std::string_view message) {

@@ -130,7 +130,7 @@ class File {
       if (auto finding = refused_file(*script.cannot_run, options_)) report_.findings.push_back(std::move(*finding));
       return;
     }
-    if (migration_.repeatable) known_.directory.assume_anything();  // an earlier version may have created anything
+    if (migration_.repeatable) known_.directory.assume_anything();  // an earlier text may have created anything
     statements_ = std::move(*split);
     analyses_ = known_.read(options_, statements_, migration_.schema);
     if (options_.quit.stop_requested()) return;
@@ -812,6 +812,8 @@ std::optional<Finding> refused_file(const Error& error, const LintOptions& optio
   finding.safe = kUnreadable.safe;
   finding.fingerprint =
       sha256_hex(std::string(kUnreadable.id) + '\n' + released_wording(kUnreadable, error.message)).substr(0, 16);
+  finding.other_fingerprint =
+      sha256_hex(std::string(kUnreadable.id) + '\n' + wording_as_windows_1252(error.message)).substr(0, 16);
   return finding;
 }
 

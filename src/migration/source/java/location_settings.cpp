@@ -1,5 +1,7 @@
 #include "migration/source/java/location_settings.h"
 
+#include <toml++/toml.h>
+
 #include <algorithm>
 #include <map>
 #include <utility>
@@ -60,7 +62,7 @@ std::string strings_in_expression(std::string_view code) {
     code.remove_prefix(1);
     if (first == "(" || first == "[") ++depth;
     if (first == ")" || first == "]") --depth;
-    if (first == "#" || (first == "/" && code.starts_with('/'))) code.remove_prefix(before(code, "\n").size());
+    if (first == "/" && code.starts_with('/')) code.remove_prefix(before(code, "\n").size());
     if (first == "+") strings += "${...}";  // a computed location
     if (first != "\"" && first != "'") continue;
     append_item(strings, ",", before(code, first));
@@ -126,16 +128,26 @@ std::string locations_in_pom(std::string_view text) {
   return locations;
 }
 
+std::string locations_in_toml(std::string_view text) {
+  try {
+    const toml::table file = toml::parse(text);
+    const auto setting = file["flyway"]["locations"];
+    const toml::array* list = setting.as_array();
+    if (list == nullptr) return setting.value_or(std::string());
+    return join_text(*list, ",", [](const toml::node& location) { return location.value_or(std::string()); });
+  } catch (const toml::parse_error&) {
+    return {};  // read_flyway_toml() reports it
+  }
+}
+
 std::string locations_in_script(std::string_view text) {
   std::ptrdiff_t depth = 0;  // of braces, within flyway { ... }
-  bool in_table = false;
   for (const Line& line : lines_of(text)) {
     const std::string_view code = trim(line.text);
-    if (code.starts_with("//") || code.starts_with('#') || code.starts_with("/*") || code.starts_with('*')) continue;
-    if (code.starts_with('[')) in_table = code.starts_with("[flyway]");
+    if (code.starts_with("//") || code.starts_with("/*") || code.starts_with('*')) continue;
     const bool in_block = depth > 0 || trim(before(code, "{")) == "flyway" || code.contains("FlywayExtension>");
     const std::string_view rest = trim(after(code, "locations"));
-    if ((in_block || in_table || code.starts_with("flyway.locations")) && rest.starts_with('='))
+    if ((in_block || code.starts_with("flyway.locations")) && rest.starts_with('='))
       return strings_in_expression(trim(text.substr(static_cast<std::size_t>(rest.data() - text.data()) + 1)));
     if (in_block) depth += std::ranges::count(code, '{') - std::ranges::count(code, '}');
   }

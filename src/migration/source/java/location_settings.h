@@ -12,7 +12,8 @@ namespace syzygy::migration::java {
 // Of the documents in one file, those for no profile count, and those for the profiles prod and production.
 std::string locations_in_properties(std::string_view text);  // also flyway.conf
 std::string locations_in_yaml(std::string_view text);
-std::string locations_in_pom(std::string_view text);     // outside its profiles
-std::string locations_in_script(std::string_view text);  // build.gradle, build.gradle.kts or flyway.toml
+std::string locations_in_pom(std::string_view text);  // outside its profiles
+std::string locations_in_toml(std::string_view text);
+std::string locations_in_script(std::string_view text);  // build.gradle or build.gradle.kts
 
 }  // namespace syzygy::migration::java

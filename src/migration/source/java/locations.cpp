@@ -39,6 +39,7 @@ std::string setting_in(const fs::path& file) {
   const std::string ending = file.extension().string();
   if (ending == ".properties" || ending == ".conf") return locations_in_properties(text);
   if (ending == ".yml" || ending == ".yaml") return locations_in_yaml(text);
+  if (ending == ".toml") return locations_in_toml(text);
   return ending == ".xml" ? locations_in_pom(text) : locations_in_script(text);
 }
 
