@@ -1,9 +1,11 @@
 """The base class of the tests that run a generated project in this process. It configures Django, so a process can run only one such class."""
 
+import gc
 import sys
 import unittest
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import django
 from django import conf, db
@@ -38,6 +40,12 @@ class ProjectCase(unittest.TestCase):
             USE_TZ=True,
         )
         django.setup()
+        from syzygy_client.online.engine import Engine
+
+        # A long run would spend a twelfth of its time asking for the program's version and collecting garbage.
+        cls.enterClassContext(mock.patch.object(Engine, "is_available", return_value=Engine().is_available()))
+        gc.freeze()
+        gc.set_threshold(50_000)
 
     def use(self, **database: Any) -> None:
         db.connections.settings["default"].update(database)
