@@ -13,6 +13,10 @@ from .sql.table_locks import ACCESS_EXCLUSIVE, SHARE, SHARE_ROW_EXCLUSIVE, Table
 _SQL_ONLY_PACKAGES = ("django", "syzygy", "syzygy_client")  # apart from RunPython, their operations only send SQL
 _PURE_DEFAULTS = ("builtins", "datetime", "decimal", "django", "uuid")
 _REPEATABLE_INDEX_CHANGE = re.compile(r"(?i)CREATE (?:UNIQUE )?INDEX CONCURRENTLY (?!ON )|DROP INDEX CONCURRENTLY IF EXISTS ")
+_WITHOUT_WRITES = (  # AlterField may replace NULLs
+    *(migrations.CreateModel, migrations.DeleteModel, migrations.AddField, migrations.RemoveField, migrations.RenameField),
+    *(migrations.AddIndex, migrations.RemoveIndex, migrations.AddConstraint, migrations.RemoveConstraint, migrations.AlterModelOptions),
+)
 
 
 def uses_transaction(connection: Any, atomic: bool) -> bool:
@@ -23,6 +27,11 @@ def uses_transaction(connection: Any, atomic: bool) -> bool:
 def is_repeatable(migration: Migration) -> bool:
     """True if a rollback undoes all of it: it calls no code of the project, and leaves its transaction alone."""
     return not _has_own_methods(migration) and all(_is_repeatable(operation) for operation in _flattened(migration.operations))
+
+
+def writes_no_rows(migration: Migration) -> bool:
+    """True if it sends nothing but DDL, in either direction."""
+    return is_repeatable(migration) and all(type(operation) in _WITHOUT_WRITES for operation in _flattened(migration.operations))
 
 
 def _has_own_methods(migration: Migration) -> bool:

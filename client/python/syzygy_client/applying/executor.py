@@ -23,6 +23,7 @@ from django.db.utils import DatabaseError, InterfaceError
 from ..analysis.forecast import expected_locks, is_repeatable, only_changes_indexes, uses_transaction
 from ..analysis.loop_form import loops_in
 from ..analysis.python.functions import place_in_migration
+from ..base.patching import replaced
 from ..daemon.coded_message import coded
 from ..daemon.http_client import Message
 from ..daemon.manifest import MigrationFile
@@ -78,6 +79,18 @@ def planning(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
             raise Planned(plan, self.loader)
 
     return Planning
+
+
+def announcing_plan(base: Type[MigrationExecutor], announce: Callable[[], None]) -> Type[MigrationExecutor]:
+    """An executor that calls `announce` before it plans."""
+
+    class Announcing(base):
+        def migration_plan(self, targets: Any, clean_start: bool = False) -> DjangoPlan:
+            announce()
+            plan: DjangoPlan = super().migration_plan(targets, clean_start=clean_start)
+            return plan
+
+    return Announcing
 
 
 def idle(base: Type[MigrationExecutor]) -> Type[MigrationExecutor]:
@@ -228,9 +241,10 @@ class Run:
         class Guarding(base):
             def migrate(self, *args: Any, **named: Any) -> ProjectState:
                 run._prerequisite = Prerequisite(set(self.loader.applied_migrations) - set(self.loader.replacements))
-                if run._count:
+                if run._count and not self.loader.applied_migrations:
                     run._target.make_recorder(run._claim)
-                return super().migrate(*args, **named)
+                with replaced(self.recorder, "record_applied", partial(run._target.record_applied, self.recorder.record_applied)):
+                    return super().migrate(*args, **named)
 
             def apply_migration(
                 self, state: ProjectState, migration: Migration, fake: bool = False, fake_initial: bool = False
@@ -327,7 +341,8 @@ class Run:
                     locks.before_attempt()
                 if copies is not None and copies.take(guard.before):
                     continue  # the gate may have closed meanwhile
-                with guard.atomic(migration, fake, self._settings.lock_timeout if repeatable else 0) if atomic else guard.outside():
+                lock_timeout = self._settings.lock_timeout if repeatable else 0
+                with guard.atomic(migration, fake, lock_timeout, repeatable) if atomic else guard.outside():
                     with copies.around(migration) if copies else nullcontext(), listening(migration, partial(self._tell, index, step.id)):
                         with observation.attempt():
                             state = apply(state)

@@ -1,7 +1,7 @@
 """What every way of running ``migrate`` for a target shares: its options, its executor, and the calls of Django's command."""
 
 import os
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple, Type
 
@@ -35,6 +35,7 @@ from ..database.concurrent_indexes import with_concurrent_indexes
 from ..database.dropped.problems import NotKept
 from ..database.fence import Busy, Name, NameDiffers, Target, words_of
 from ..database.first_deployment import lacked_by_running
+from ..database.history_reading import reading_once
 from ..database.postponed_operations import skipping_finished
 from ..database.release_locks import shown_releases
 from ..database.signal_lock import taking_turns
@@ -45,7 +46,7 @@ from ..settings import BARRIER, DURATION_MAX, ROUNDS, RoundSettings, allows_inco
 from . import recovery
 from .data_loss_guard import protecting_rows
 from .dropped_keeper import Keeper
-from .executor import DjangoPlan, Planned, files_of, names_of, plan_of, planning, step_of, user_and_host
+from .executor import DjangoPlan, Planned, announcing_plan, files_of, names_of, plan_of, planning, step_of, user_and_host
 from .large_tables import warning_about_large_tables
 from .observed.observer import Observer
 from .observed.rehearsal import refuse_copy
@@ -324,6 +325,10 @@ class Migrate:
 
     def plan(self) -> Optional[Plan]:
         """What the command would apply now, or None if nothing is pending."""
+        with reading_once(self.connection):
+            return self._plan()
+
+    def _plan(self) -> Optional[Plan]:
         self.recorded = self.applied()
         if self.is_round or self.party or self.release or self.guards_old_code():  # every report to the daemon follows a plan
             refuse_copy(self.connection, self.options)
@@ -400,14 +405,17 @@ class Migrate:
     def django(self, executor: Type[MigrationExecutor], **changes: Any) -> None:
         """Runs Django's command with this executor, which is installed in the same way as django-syzygy's."""
         before = django_migrate.MigrationExecutor
+        until_planned = ExitStack()
 
         def once(*args: Any, **named: Any) -> MigrationExecutor:
             django_migrate.MigrationExecutor = before  # a migration or a signal handler may run migrate itself
-            return executor(*args, **named)
+            until_planned.enter_context(reading_once(self.connection))
+            return announcing_plan(executor, until_planned.close)(*args, **named)
 
         django_migrate.MigrationExecutor = once
         try:
-            with replaced(django_migrate, "emit_post_migrate_signal", partial(self._in_turn, django_migrate.emit_post_migrate_signal)):
+            send_signal = partial(self._in_turn, django_migrate.emit_post_migrate_signal)
+            with until_planned, replaced(django_migrate, "emit_post_migrate_signal", send_signal):
                 django_migrate.Command.handle(self.command, **{**self.options, **changes})
         finally:
             django_migrate.MigrationExecutor = before

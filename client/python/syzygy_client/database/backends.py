@@ -7,8 +7,8 @@ outside.
 import hashlib
 import os
 import threading
-from contextlib import contextmanager, suppress
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Optional, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence
 
 from django.conf import settings as project_settings
 from django.db import transaction
@@ -17,6 +17,7 @@ from django.db.utils import DatabaseError, InterfaceError, OperationalError
 
 from ..daemon.round_state import Identity
 from ..settings import ROUNDS, keeps_session
+from .batch import Batch, batch_of, skip_to_last_result
 
 SCHEMA = "syzygy"
 CHECK_CLIENT_MS = 2000  # how soon the server notices that this process has died (PostgreSQL 14 and newer)
@@ -100,6 +101,19 @@ def _milliseconds(setting: str) -> str:
     return f"(extract(epoch from pg_catalog.current_setting('{setting}')::interval) * 1000)::bigint"
 
 
+class Conditions(NamedTuple):
+    """What may change between two migrations. A step in a batch reads it with the fence."""
+
+    idle_timeout: int  # the session's own, in milliseconds
+    awaits_standby: bool
+    has_row_security: bool  # in any table
+
+
+_AWAITS_STANDBY = "pg_catalog.current_setting('synchronous_standby_names') <> '' and pg_catalog.current_setting('synchronous_commit') not in ('off', 'local')"
+_OWN_IDLE_TIMEOUT = "syzygy.idle_timeout"  # where Postgres.step() saves it, before lowering it
+CONDITIONS = f"{_milliseconds(_OWN_IDLE_TIMEOUT)}, {_AWAITS_STANDBY}, exists (select from pg_catalog.pg_class where relrowsecurity)"
+
+
 class Blocker(NamedTuple):
     """The holder of the fence row or of the step lock."""
 
@@ -133,6 +147,17 @@ class Database:
             self._session = self.connection.connection
             cursor.execute(sql, list(params))
             return list(cursor.fetchall()) if cursor.description else []
+
+    @property
+    def batch(self) -> Optional[Batch]:
+        return batch_of(self.connection)
+
+    def send(self, sql: str, params: Sequence[object] = ()) -> None:
+        """For a statement without a result. In a batch, it is sent with the next one, which raises its error."""
+        if self.batch:
+            self.batch.add(sql, list(params) or None)
+        else:
+            self.execute(sql, params)
 
     def text_of(self, sql: Any) -> str:
         """The text of a statement that an execute wrapper receives."""
@@ -173,6 +198,9 @@ class Database:
 
     def read_settings(self) -> None:
         """Before a step, and outside its transaction: notes the session's own timeouts, and whether it has a standby."""
+
+    def note_conditions(self, conditions: Conditions) -> None:
+        """Takes the place of :meth:`read_settings` for a step in a batch."""
 
     def limit_idle_session(self) -> None:
         """Extends the limit on idle transactions to all of them, until the step lock is released."""
@@ -294,10 +322,34 @@ class Postgres(Database):
         self.connection.ensure_connection()
         self._session = self.connection.connection
         with self.connection.wrap_database_errors, self.connection.connection.cursor() as cursor:
-            cursor.execute(sql, params)
-            while fetch and hasattr(cursor, "pgresult") and cursor.nextset():  # psycopg 2 has only the last statement's rows
-                pass
+            if self.batch:
+                self.batch.execute(cursor, sql, params)
+            else:
+                cursor.execute(sql, params)
+            skip_to_last_result(cursor)
             return list(cursor.fetchall()) if fetch else []
+
+    def raw_later(self, sql: str) -> None:
+        """:meth:`raw` for a statement without a result. In a batch, it is sent with the next one."""
+        if self.batch:
+            self.batch.add(sql)
+        else:
+            self.raw(sql)
+
+    def fact(self, name: str, ask: Callable[[], bool]) -> bool:
+        """Asks once per connection of the driver, for a property of the server or of the route to it."""
+        self.connection.ensure_connection()
+        raw, facts = vars(self.connection).get("syzygy_facts", (None, {}))
+        if raw is not self.connection.connection:
+            raw, facts = self.connection.syzygy_facts = self.connection.connection, {}
+        if name not in facts:
+            facts[name] = ask()
+        return bool(facts[name])
+
+    def _failing_alone(self) -> ContextManager[Any]:
+        """For one statement, whose error must not abort the caller's transaction."""
+        self.connection.ensure_connection()
+        return nullcontext() if self.is_between_transactions() else transaction.atomic(using=self.connection.alias)
 
     def value(self, sql: str) -> Any:
         """:meth:`raw`, for SQL whose last statement returns one value."""
@@ -321,7 +373,7 @@ class Postgres(Database):
         return self.raw("show transaction_isolation", fetch=True)[0][0] in ("repeatable read", "serializable")
 
     def commit_synchronously(self) -> None:
-        self.execute(
+        self.send(
             "select pg_catalog.set_config('synchronous_commit', 'on', true) where pg_catalog.current_setting('synchronous_commit') = 'off'"
         )
 
@@ -330,12 +382,14 @@ class Postgres(Database):
         return tightened(IDLE_TIMEOUT, round(self.lease * 1000), local)
 
     def read_settings(self) -> None:
-        has_standby = "pg_catalog.current_setting('synchronous_standby_names') <> ''"
-        ((idle_timeout, awaits_standby),) = self.execute(
-            f"select {_milliseconds(IDLE_TIMEOUT)}, {has_standby} and pg_catalog.current_setting('synchronous_commit') not in ('off', 'local')"
-        )
+        ((idle_timeout, awaits_standby),) = self.execute(f"select {_milliseconds(IDLE_TIMEOUT)}, {_AWAITS_STANDBY}")
         self._own_idle_timeout = int(idle_timeout)
         self.awaits_standby = bool(awaits_standby) and self.is_between_transactions()  # a caller's transaction commits as the caller wants
+
+    def note_conditions(self, conditions: Conditions) -> None:
+        assert self.batch is not None
+        self._own_idle_timeout, self.awaits_standby = conditions.idle_timeout, conditions.awaits_standby
+        self.batch.saw_no_row_security = not conditions.has_row_security
 
     @property
     def beats_in_transaction(self) -> bool:
@@ -372,14 +426,14 @@ class Postgres(Database):
         return f"PostgreSQL {self.address()}"
 
     def identity(self) -> Identity:
-        ((name, number),) = self.execute(
-            "select datname, oid::text from pg_catalog.pg_database where datname = pg_catalog.current_database()"
-        )
+        sql = "select datname, oid::text, {} from pg_catalog.pg_database where datname = pg_catalog.current_database()"
         try:
-            with transaction.atomic(using=self.connection.alias):
-                ((system,),) = self.execute("select system_identifier::text from pg_catalog.pg_control_system()")
-        except DatabaseError:  # some hosted servers deny access to it; the ID in the fence row then identifies the database
-            return Identity("", name)
+            with self._failing_alone():
+                ((name, number, system),) = self.execute(sql.format("(select system_identifier::text from pg_catalog.pg_control_system())"))
+        except DatabaseError as error:  # some hosted servers deny access to it; the ID in the fence row then identifies the database
+            if self.is_lost(error):
+                raise
+            return Identity("", self.execute(sql.format("null"))[0][0])
         return Identity(system, name, hashlib.sha256(f"syzygy place\n{system}\n{number}".encode()).hexdigest()[:16])
 
     def grant(self, error: BaseException) -> str:
@@ -432,7 +486,7 @@ class Postgres(Database):
         outermost = not self.connection.in_atomic_block
         with transaction.atomic(using=self.connection.alias):
             if outermost:
-                self.execute(
+                self.send(
                     f"set transaction isolation level read committed, read write; set local lock_timeout = '500ms'; select {self.idle_limit()}"
                 )
             yield
@@ -442,7 +496,7 @@ class Postgres(Database):
         outermost = not self.connection.in_atomic_block
         with transaction.atomic(using=self.connection.alias):
             if outermost:
-                self.execute("set transaction isolation level repeatable read, read only")
+                self.send("set transaction isolation level repeatable read, read only")
             yield
 
     @contextmanager
@@ -451,18 +505,20 @@ class Postgres(Database):
         outermost = not self.connection.in_atomic_block
         with transaction.atomic(using=self.connection.alias):
             settings = ["set transaction read write"] if outermost else []
+            if self.batch:
+                settings.append(f"select pg_catalog.set_config('{_OWN_IDLE_TIMEOUT}', pg_catalog.current_setting('{IDLE_TIMEOUT}'), true)")
             if looks:
                 settings.append(f"set local client_connection_check_interval = {CHECK_CLIENT_MS}")
             if lock_timeout:
                 settings.append(f"select {tightened('lock_timeout', max(round(lock_timeout * 1000), 1))}")
-            self.execute("; ".join((*settings, f"select {self.idle_limit()}")))
+            self.send("; ".join((*settings, f"select {self.idle_limit()}")))
             yield
 
     def row_lock(self, nowait: bool) -> str:
         return " for no key update nowait" if nowait else " for no key update"
 
     def present(self, token: str, incarnation: str, lasting: bool = False) -> None:
-        self.execute(
+        self.send(
             "select pg_catalog.set_config('syzygy.application', %s, %s), pg_catalog.set_config('syzygy.token', %s, %s), "
             "pg_catalog.set_config('syzygy.incarnation', %s, %s)",
             [self.application, not lasting, token, not lasting, incarnation, not lasting],
@@ -473,7 +529,7 @@ class Postgres(Database):
 
     def show_election(self, lasting: bool = False) -> None:
         if not (lasting and self._shows_election):
-            self.execute(f"select pg_catalog.pg_advisory_{'' if lasting else 'xact_'}lock_shared(%s::bigint)", [self._election_key])
+            self.send(f"select pg_catalog.pg_advisory_{'' if lasting else 'xact_'}lock_shared(%s::bigint)", [self._election_key])
         self._shows_election |= lasting
 
     def why_no_step_lock(self) -> str:
@@ -481,8 +537,7 @@ class Postgres(Database):
 
     def is_pooled(self) -> bool:
         """Whether the next transaction may run in another session. A proxy announces a PID of its own, even if it keeps the session."""
-        self.connection.ensure_connection()
-        if self.connection.connection.info.backend_pid == self.value("select pg_catalog.pg_backend_pid()"):
+        if self.fact("is direct", lambda: self.value("select pg_catalog.pg_backend_pid()") == self.connection.connection.info.backend_pid):
             return False
         return not keeps_session(getattr(project_settings, ROUNDS, None) or {}, os.environ)
 
@@ -533,7 +588,7 @@ class Postgres(Database):
         if self._looks_for_clients is None:
             self._looks_for_clients = False
             try:
-                with transaction.atomic(using=self.connection.alias):
+                with self._failing_alone():
                     rows = self.execute(
                         "select pg_catalog.set_config(name, %s, true) from pg_catalog.pg_settings "
                         "where name = 'client_connection_check_interval'",

@@ -6,13 +6,15 @@ with short transactions, and keeps none open.
 """
 
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import AbstractSet, Callable, Iterator, List, Optional, Tuple, Union
 
 from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.migrations.recorder import MigrationRecorder
+from django.db.models.signals import post_save, pre_save
 from django.db.utils import DatabaseError, InterfaceError
+from django.utils import timezone
 
 from ..base.interrupts import unmasked
 from ..daemon.coded_message import coded
@@ -34,12 +36,14 @@ from .backends import (
     is_made_already,
     state_of,
 )
-from .ledger import LAYOUT, Ledger, new_id
+from .batch import batching
+from .ledger import LAYOUT, Entry, Ledger, new_id
 from .mysql import MySql
 
 PREPARE_SECONDS = 30.0
 LOSSES_MAX = 5  # lost connections during a claim, before another process is elected
 STANDING_MAX = 256  # the applied migrations that are reported to the daemon
+_FENCE_MISSING = "the fence row is missing, because Syzygy's tables were removed"
 
 Name = Tuple[str, str]  # an app's label and a migration's name, as Django records them
 Names = Callable[[str], Tuple[Name, Tuple[Name, ...]]]  # of a step: its own, and those that it replaces
@@ -198,13 +202,13 @@ class Target:
             )
 
     def snapshot(self, round_id: str = "") -> Snapshot:
-        with self._db.reading():
+        reads = self._ledger.reading_ahead("fence", "applied", "begun", "recent", "last outcome")
+        with batching(self._db.connection), self._db.reading(), reads:
             fence = self._ledger.fence()
             assert fence is not None
-            recorder = MigrationRecorder(self._db.connection)
-            recorded = set(recorder.applied_migrations())
-            newest = recorder.migration_qs.order_by("-id").values_list("app", "name")[:STANDING_MAX] if recorded else ()
-            standing = tuple(f"{app}.{name}" for app, name in newest)[::-1]
+            rows = MigrationRecorder(self._db.connection).applied_migrations()
+            recorded = set(rows)
+            standing = tuple(f"{app}.{name}" for app, name in sorted(rows, key=lambda name: rows[name].pk)[-STANDING_MAX:])
             return Snapshot(
                 id=fence.id,
                 target=fence.target,
@@ -353,7 +357,13 @@ class Target:
     def enter(self, step: Step, claim: Optional[Claim], prerequisite: Prerequisite, who: str, fake: bool = False) -> Claim:
         """Holds the fence until the current transaction ends, and checks that the step is due. Without a claim (no round), processes take
         turns. Returns the claim to record."""
-        held = self._hold(claim)
+        if self._db.batch:
+            entry = self._lock_and_read(step, prerequisite)
+            held = self._accept(claim, entry.claim)
+            if self._is_plainly_due(step, prerequisite, entry):
+                return held
+        else:
+            held = self._hold(claim)
         self._check(step, fake)
         if prerequisite.seq:
             intact = self._ledger.has_history(prerequisite.seq, prerequisite.step)
@@ -363,6 +373,28 @@ class Target:
             raise Changed(f"a migration before {step.id} is no longer recorded: the database has failed over, or it was reverted")
         self._ledger.correct_history(step, who)  # now, while no table is locked
         return held
+
+    def _lock_and_read(self, step: Step, prerequisite: Prerequisite) -> Entry:
+        """In one round trip. A run's first step requires all of Django's history, and a later one only its own rows."""
+        own, replaced = self._names(step.id)
+        names = [name for _, name in (own, *replaced)] if prerequisite.seq else None
+        with self._busy_if_locked():
+            entry = self._ledger.enter(step.id, prerequisite.seq, prerequisite.step, self._django_history, names)
+        if entry is None:
+            raise Changed(_FENCE_MISSING)
+        self._db.note_conditions(entry.conditions)
+        return entry
+
+    def _is_plainly_due(self, step: Step, prerequisite: Prerequisite, entry: Entry) -> bool:
+        """If not, separate statements find out what is wrong, or correct it."""
+        stands = _stands(self._names(step.id), entry.recorded)
+        is_due = not (stands or entry.is_applied) if step.direction == UP else stands
+        is_intact = entry.has_history if prerequisite.seq else prerequisite.recorded <= entry.recorded
+        return is_due and is_intact and not entry.is_marked
+
+    @property
+    def _django_history(self) -> str:
+        return str(self._db.connection.ops.quote_name(MigrationRecorder.Migration._meta.db_table))
 
     def take_step_lock(self, patience: Optional[Patience] = None) -> None:
         """The session lock that guards a step while no transaction holds the fence."""
@@ -417,7 +449,7 @@ class Target:
         until, wait = time.monotonic() + seconds, self.wait()
         while True:
             try:
-                with unmasked(), self._db.writing():
+                with unmasked(), batching(self._db.connection), self._db.writing():
                     self._db.commit_synchronously()
                     if claim:
                         self._hold(claim)
@@ -498,6 +530,15 @@ class Target:
             self._ledger.write_target(self._target)
             self._ledger.audit("rebind", "", f"to the target {self._target}; new id {minted}", who, reason, held.token)
 
+    def record_applied(self, record: Callable[[str, str], None], app: str, name: str) -> None:
+        """In a batch, Django's row is sent with Syzygy's, because the migration's tables are locked meanwhile. `record` is the recorder's."""
+        batch, model = self._db.batch, MigrationRecorder.Migration
+        calls_project = record.__module__ != MigrationRecorder.__module__ or pre_save.has_listeners(model) or post_save.has_listeners(model)
+        if batch and not calls_project:
+            return batch.add(f"insert into {self._django_history} (app, name, applied) values (%s, %s, %s)", [app, name, timezone.now()])
+        with batch.paused() if batch else nullcontext():
+            record(app, name)
+
     def make_recorder(self, claim: Optional[Claim]) -> None:
         """Django would create its history table outside the fence: in several processes at once, and without a token."""
         recorder, wait = MigrationRecorder(self._db.connection), self.wait()
@@ -530,21 +571,30 @@ class Target:
 
     def _hold(self, claim: Optional[Claim]) -> Claim:
         """Locks the row until the end of the transaction."""
-        try:
+        with self._busy_if_locked():
             fence = self._ledger.fence(self._db.row_lock(True))
             self._ledger.touch()
+        if fence is None:
+            raise Changed(_FENCE_MISSING)
+        return self._accept(claim, fence.claim)
+
+    @contextmanager
+    def _busy_if_locked(self) -> Iterator[None]:
+        try:
+            yield
         except DatabaseError as error:
             if self._db.is_lock_timeout(error) or state_of(error) == SERIALIZATION_FAILURE:
                 raise Busy from error
             raise
-        if fence is None:
-            raise Changed("the fence row is missing, because Syzygy's tables were removed")
-        if claim is not None and (fence.claim.token, fence.claim.incarnation) != (claim.token, claim.incarnation):
-            raise FencedOut(fence.claim.token)
-        self._db.present(str(fence.claim.token), fence.claim.incarnation)
+
+    def _accept(self, claim: Optional[Claim], in_row: Claim) -> Claim:
+        """Checks the claim against the locked row, and presents its token."""
+        if claim is not None and (in_row.token, in_row.incarnation) != (claim.token, claim.incarnation):
+            raise FencedOut(in_row.token)
+        self._db.present(str(in_row.token), in_row.incarnation)
         if claim is not None:
             self._db.show_election()
-        return claim or Claim(fence.claim.token, fence.claim.incarnation)
+        return claim or Claim(in_row.token, in_row.incarnation)
 
     def _check(self, step: Step, fake: bool) -> None:
         # The mark first: a step outside a transaction is recorded before its mark is removed, without locking the fence row.

@@ -3,14 +3,16 @@
 A function that writes must be called in a transaction that has locked the fence row. No function begins or ends a transaction.
 """
 
+import json
 import re
 import uuid
-from typing import Dict, List, Optional, Tuple
+from contextlib import contextmanager
+from typing import Dict, Iterator, List, NamedTuple, Optional, Set, Tuple
 
 from ..daemon.plan import DOWN, UP, Step, step_key
 from ..daemon.round_state import Applied, Begun, Claim, Fence, Identity
 from ..errors import SyzygyError
-from .backends import Database, Row
+from .backends import CONDITIONS, Conditions, Database, Row
 from .sql_files import read_statements
 
 LAYOUT = 2  # the newest version of the tables that this package supports
@@ -18,18 +20,51 @@ LAYOUT = 2  # the newest version of the tables that this package supports
 _SQL = {**read_statements("shared_sql/ledger.sql"), **read_statements("database/steps.sql")}
 
 
+class Entry(NamedTuple):
+    """A row of the statement "entry"."""
+
+    claim: Claim  # only its token and incarnation
+    is_marked: bool  # the step is marked as begun
+    is_applied: bool  # according to Syzygy's history
+    has_history: bool  # of the step before
+    recorded: Set[Tuple[str, str]]  # by Django
+    conditions: Conditions
+
+
 class Ledger:
     def __init__(self, database: Database) -> None:
         self._db = database
         self._sql = database.dialect(_SQL)
+        self._read: Dict[str, List[Row]] = {}  # by reading_ahead()
 
     def _run(self, name: str, *params: object, suffix: str = "") -> List[Row]:
         """The application is passed as the first parameter, followed by `params`."""
+        if name in self._read and not (params or suffix):
+            return self._read[name]
         return self._query(self._sql[name] + suffix, [self._db.application, *params])
 
+    @contextmanager
+    def reading_ahead(self, *names: str) -> Iterator[None]:
+        """On PostgreSQL, one statement reads for all of these. REQUIRES: a transaction that reads from one snapshot."""
+        if self._db.vendor == "postgresql":
+            parts = (f"(select coalesce(pg_catalog.json_agg(one), '[]')::text from ({self._sql[name]}) one)" for name in names)
+            (texts,) = self._query(f"select {', '.join(parts)}", [self._db.application])
+            self._read = {
+                name: json.loads(text, object_pairs_hook=lambda row: [value for _, value in row]) for name, text in zip(names, texts)
+            }
+        try:
+            yield
+        finally:
+            self._read = {}
+
+    def _send(self, name: str, *params: object, suffix: str = "") -> None:
+        self._db.send(*self._bound(self._sql[name] + suffix, [self._db.application, *params]))
+
     def _query(self, sql: str, params: List[object]) -> List[Row]:
-        order = [params[int(n) - 1] for n in re.findall(r"\$([0-9]+)", sql)]
-        return self._db.execute(self._filled(re.sub(r"\$[0-9]+", "%s", sql)), order)
+        return self._db.execute(*self._bound(sql, params))
+
+    def _bound(self, sql: str, params: List[object]) -> Tuple[str, List[object]]:
+        return self._filled(re.sub(r"\$[0-9]+", "%s", sql)), [params[int(n) - 1] for n in re.findall(r"\$([0-9]+)", sql)]
 
     def _filled(self, sql: str) -> str:
         names = {**self._db.names(), "target": "target"}
@@ -96,6 +131,18 @@ class Ledger:
             return None
         row = rows[0]
         return Fence(str(row[0]), _claim(row[1:6]), _claim(row[6:11]), str(row[13]))
+
+    def enter(self, step: str, seq: int, before: str, table: str, names: Optional[List[str]]) -> Optional[Entry]:
+        """Locks and touches the fence row, and reads what a step must check, in one message. `names` narrows the rows of Django's `table`.
+        The reading is a statement of its own, so that its snapshot is taken after the lock. REQUIRES: a batch."""
+        self._send("fence", suffix=self._db.row_lock(True))
+        self._send("touch")
+        sql = self._sql["entry"].replace("{recorded}", table).replace("{conditions}", CONDITIONS)
+        rows = self._query(sql, [self._db.application, step_key(step), str(seq), before, names])
+        if not rows:
+            return None
+        token, incarnation, is_marked, is_applied, has_history, apps, migrations, *conditions = rows[0]
+        return Entry(Claim(token, incarnation), is_marked, is_applied, has_history, set(zip(apps, migrations)), Conditions(*conditions))
 
     def applied(self) -> Dict[str, Applied]:
         """By step_key()."""
@@ -171,7 +218,7 @@ class Ledger:
         return int(seq)
 
     def touch(self) -> None:
-        self._run("touch")
+        self._send("touch")
 
     def flush(self, seq: int, step: str) -> bool:
         """Returns False if that history row no longer exists."""

@@ -62,7 +62,7 @@ class Holders:
 
     @cached_property
     def are_visible(self) -> bool:
-        return bool(self._db.value(statement("may look")))
+        return self._db.fact("may look", lambda: bool(self._db.value(statement("may look"))))
 
     def of(self, locks: Sequence[TableLock]) -> List[Holder]:
         rows = self._read(statement("holders", wanted_tables(locks))) if locks else []

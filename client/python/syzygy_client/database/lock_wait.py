@@ -276,7 +276,10 @@ class LockWait:
             undo = "rollback to syzygy_lock; release syzygy_lock"
         else:
             begin, keep, undo = f"begin; {limit}, {self._db.idle_limit()}", "commit", "rollback"
-        self._db.raw(begin)
+        if self._blocking:
+            self._db.raw_later(begin)
+        else:  # no table is locked yet, so the statement can have a message of its own, which pg_stat_activity shows
+            self._db.raw(begin)
         try:
             result = execute()
         except BaseException as error:
@@ -284,7 +287,7 @@ class LockWait:
             if (is_lock_timeout(error) or undo == "rollback") and not self._db.is_closed():
                 self._db.raw(undo)
             raise
-        self._db.raw(keep)
+        self._db.raw_later(keep)
         return result
 
     def _settings_under_lock(self) -> Iterable[str]:

@@ -70,9 +70,11 @@ def refusing_filtered_rows(migration: Any, connection: Any) -> Iterator[None]:
     if allows_filtered_rows(migration):
         yield
         return
-    guard = _Guard(Postgres(connection, ""))
+    db = Postgres(connection, "")
+    guard = _Guard(db)
     try:
-        guard.read_policies()
+        if not (db.batch and db.batch.saw_no_row_security):
+            guard.read_policies()
         with connection.execute_wrapper(guard.statement):
             yield
     except DatabaseError as error:

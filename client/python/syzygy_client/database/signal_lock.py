@@ -11,6 +11,7 @@ from typing import Any, Iterator
 from ..base.patching import replaced
 from .applier_wait import Wait
 from .backends import Postgres, lock_key
+from .batch import skip_to_last_result
 from .heartbeat import BEATS_PER_LIMIT
 
 POOL_SECONDS = 5.0  # a pooler that has no second session for this long may have only one
@@ -55,8 +56,8 @@ class _Lock:
         self._busy, self._closed = threading.Lock(), threading.Event()
 
     def try_to_take(self) -> bool:
-        self._execute("set transaction isolation level read committed")  # a lasting snapshot would stop a handler's concurrent index
-        if not self._execute(f"select pg_catalog.pg_try_advisory_xact_lock({self._key}), {self._db.idle_limit()}")[0]:
+        isolation = "set transaction isolation level read committed"  # a lasting snapshot would stop a handler's concurrent index
+        if not self._execute(f"{isolation}; select pg_catalog.pg_try_advisory_xact_lock({self._key}), {self._db.idle_limit()}")[0]:
             self._session.rollback()
             return False
         threading.Thread(target=self._beat, name="syzygy post_migrate lock", daemon=True).start()
@@ -77,4 +78,5 @@ class _Lock:
     def _execute(self, sql: str) -> Any:
         with self._busy, self._session.cursor() as cursor:
             cursor.execute(sql)
+            skip_to_last_result(cursor)
             return cursor.fetchone() if cursor.description else None

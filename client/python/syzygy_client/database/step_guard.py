@@ -5,7 +5,7 @@ the step lock and by a mark in the database. The mark is committed no later than
 """
 
 import time
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any, Callable, Iterator, List, Optional, Sequence, Tuple, TypeVar
 
@@ -19,6 +19,7 @@ from ..daemon.plan import Step
 from ..daemon.round_state import Claim
 from .applier_wait import Patience, WaitExpired
 from .backends import ABORTED, IDLE
+from .batch import batching, can_batch
 from .fence import Busy, Changed, Prerequisite, Target
 from .heartbeat import beating
 from .lock_wait import Call, LockWait
@@ -58,8 +59,12 @@ class StepGuard:
         self.recorded: Optional[Prerequisite] = None  # its history row; committed if the guard ends without an error
 
     @contextmanager
-    def atomic(self, migration: Migration, fake: bool, lock_timeout: float) -> Iterator[None]:
-        with self._ending(), self._db.step(lock_timeout):
+    def atomic(self, migration: Migration, fake: bool, lock_timeout: float, is_repeatable: bool) -> Iterator[None]:
+        """`is_repeatable`: none of the project's code runs, so the statements can be batched."""
+        is_batched = is_repeatable and can_batch(self._connection)
+        if not is_batched:
+            self._db.read_settings()
+        with self._ending(), batching(self._connection) if is_batched else nullcontext(), self._db.step(lock_timeout):
             self._held = self._target.enter(self._step, self._claim, self._prerequisite, self._who, fake)
             with self._running(), self._sharing_transaction(migration):
                 yield
@@ -67,6 +72,7 @@ class StepGuard:
 
     @contextmanager
     def outside(self) -> Iterator[None]:
+        self._db.read_settings()
         with self._ending():
             if not self._db.why_no_step_lock():
                 self._target.take_step_lock()
@@ -104,7 +110,6 @@ class StepGuard:
 
     @contextmanager
     def _ending(self) -> Iterator[None]:
-        self._db.read_settings()
         try:
             with unmasked():
                 yield

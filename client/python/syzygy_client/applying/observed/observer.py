@@ -10,6 +10,7 @@ from django.db import connections
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
 
+from ...analysis.forecast import writes_no_rows
 from ...analysis.sql.writes import may_write
 from ...daemon.plan import PRE_DEPLOY, UNKNOWN
 from ...database.activity import TablesMissed, activity_of, is_observed, observing
@@ -82,7 +83,8 @@ class Observer:
             counter = locks = None
             if connection.vendor == "postgresql":
                 db = Postgres(connection, "")
-                counter = RowCounter(db, report)
+                if self._options.get("rehearse") or not writes_no_rows(migration):  # counting takes several round trips
+                    counter = RowCounter(db, report)
                 if self._options.get("rehearse"):
                     locks = LockTimer(db, report)
                     stack.enter_context(comparing_tables(db, report, locks.worst))

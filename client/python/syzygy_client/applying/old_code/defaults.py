@@ -61,7 +61,7 @@ def kept_columns(connection: Any) -> List[Column]:
 
 def has_kept_defaults(connection: Any) -> bool:
     """A role that may not read the list leaves them to the role that applies migrations."""
-    return may_read(connection, TABLE) and bool(kept_columns(connection))
+    return TABLE in connection.introspection.table_names() and may_read(connection, TABLE) and bool(kept_columns(connection))
 
 
 def drop_kept_defaults(connection: Any) -> None:

@@ -4,7 +4,7 @@ import json
 from contextlib import contextmanager, suppress
 from typing import Any, Callable, ContextManager, Dict, Iterator, List, NamedTuple, Optional, Sequence, Tuple
 
-from django.db import DatabaseError, transaction
+from django.db import DatabaseError, InterfaceError, transaction
 
 from ...analysis.sql.drops import Loss
 from ..backends import Postgres, is_lock_timeout, state_of
@@ -88,10 +88,14 @@ class Store:
 
     def exists(self) -> bool:
         """Whether a copy was ever taken in this database. It needs no transaction."""
-        connection = self.db.connection
-        if connection.connection is not None and not connection.in_atomic_block and not connection.is_usable():
-            connection.close()  # it may have been idle during a long wait for other regions
-        return bool(self.db.value("select pg_catalog.to_regnamespace('syzygy_dropped') is not null"))
+        connection, sql = self.db.connection, "select pg_catalog.to_regnamespace('syzygy_dropped') is not null"
+        try:
+            return bool(self.db.value(sql))
+        except (DatabaseError, InterfaceError):
+            if connection.connection is None or connection.in_atomic_block or connection.is_usable():
+                raise
+        connection.close()  # it may have been idle during a long wait for other regions
+        return bool(self.db.value(sql))
 
     def plan(self, losses: Sequence[Loss], found: Sequence[object] = (), runs_code: bool = False) -> CopyPlan:
         request = {"losses": losses, "found": found, "discard": self._config.discard, "is_readable": not runs_code}
