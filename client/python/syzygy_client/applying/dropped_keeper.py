@@ -271,7 +271,7 @@ class Keeper:
                     "post-deploy migrations are paused, so that no scheduled run applies the reverted ones again. Correct them, and deploy "
                     f"that in every region. To resume afterwards, as an operator, run: syzygy presence gate --resume {flags}"
                 )
-        if self._rounds.regions:  # a released daemon, or a revert that it has not seen
+        if self._rounds.regions:  # the daemon is unreachable, or has not seen the revert
             self._warn(
                 "the daemon has not confirmed a pause, so a scheduled run of the newer release may apply the reverted migrations again. "
                 f"To prevent that, as an operator, run: syzygy presence gate --pause {flags}"

@@ -25,7 +25,7 @@ class NotRestored(SyzygyError):
 
 class TakenBack(NamedTuple):
     copy: Restorable
-    may_be_deployed: bool  # an earlier client has applied its migration, and has only warned
+    may_be_deployed: bool  # 0.5.0 has applied its migration, and has only warned
 
 
 def taken_back(connection: Any, unrestored: List[Restorable]) -> List[TakenBack]:

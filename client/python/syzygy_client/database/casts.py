@@ -60,7 +60,7 @@ def without_truncation(editor_class: Any) -> Any:
 
 
 def step_corrector(migration: Any, connection: Any) -> Callable[[str], str]:
-    """Corrects Django's casts in a step. A steps file has a truncating cast if an earlier version wrote it, or if the type is a domain."""
+    """Corrects Django's casts in a step. A steps file has a truncating cast if it is older than 0.3.0, or if the type is a domain."""
     operations = [one for _, one in flat(migration.operations)]
     by_author = "\n".join(sql for one in operations if isinstance(one, migrations.RunSQL) for sql in scripts(one.sql))
     fields = [one.field for one in operations if isinstance(one, migrations.AlterField) and not one.field.is_relation]

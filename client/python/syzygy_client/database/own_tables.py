@@ -1,6 +1,6 @@
 """The tables that ``migrate`` creates beside django_migrations, and the check that they do not stop a logical subscriber.
 
-Their names, schema and logging must stay as they are: a released client takes a missing row for a finished migration.
+Their names, schema and logging must stay as they are: a client, also that of 0.8.0, takes a missing row for a finished migration.
 """
 
 import os

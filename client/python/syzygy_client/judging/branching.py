@@ -198,9 +198,6 @@ class Branching:
         return found if found <= lacked and not _changes_deletes(model, operation) else set()
 
 
-TemporaryDefaults = Branching  # a released name
-
-
 def merge_of(branch: Any, leaves: List[Key]) -> Any:
     """The migration that joins the leaves of the branch's app."""
     latest = max(MigrationAutodetector.parse_number(name) or 0 for _, name in leaves)

@@ -108,7 +108,7 @@ class Reviewer(Judge):
         return []
 
     def _is_package(self, model: Any) -> bool:
-        """A finding about a package's migration changes its stage in a plan, so such findings must stay as released."""
+        """A finding about a package's migration changes its stage, and so the plan hash. Such findings must stay as in 0.8.0."""
         return model.app_label in self._keeping_apps
 
     def _note_removed_conditions(self, model: Any, operation: Any) -> None:

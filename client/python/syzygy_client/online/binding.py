@@ -1,6 +1,6 @@
 """Binds the steps of a migration to the fields that they were written for, and finds the steps that a merge has made stale.
 
-The binding is a comment in the steps file, which earlier versions ignore. Its digest covers only what a migration file states, and nothing
+The binding is a comment in the steps file. Its digest covers only what a migration file states, and nothing
 that Django, the database or the ``syzygy`` program derives from it. Users' repositories contain the digest: never change its facts.
 
 Only the migration's own app counts. Another app's migration need not depend on this one, so the graph cannot tell which of them is later.
@@ -68,7 +68,7 @@ def with_binding(text: str, binding: Binding) -> str:
 
 
 def recorded_binding(migration: Any) -> Optional[Binding]:
-    """None if it has no readable steps file, or if an earlier version wrote that."""
+    """None if it has no readable steps file, or if that is older than 0.3.0."""
     if not getattr(migration, "steps", ""):
         return None
     try:

@@ -173,7 +173,7 @@ def _editor_class(owner: DjangoSql, connection: Any) -> Any:
             """The result of a callable belongs to the time and the environment of the migration, and may be a secret."""
             if per_row := unique_default_sql(field):
                 expression = _Expression(per_row)
-                owner.placeholder(self, field, lambda: expression)  # steps of earlier versions have the placeholder here
+                owner.placeholder(self, field, lambda: expression)  # steps older than 0.7.0 may have the placeholder here
                 return expression
             value = super().effective_default
             is_automatic = getattr(field, "auto_now", False) or getattr(field, "auto_now_add", False)

@@ -18,7 +18,7 @@ def is_test_database(connection: Any) -> bool:
 
 
 def tests_steps(migration: Any, connection: Any) -> bool:
-    """Without the setting, not those that may not fit a new database: those of an earlier version, or of ``--inspect``."""
+    """Without the setting, not those that may not fit a new database: those older than 0.3.0, or of ``--inspect``."""
     if not is_test_database(connection):
         return False
     chosen = getattr(settings, SETTING, None)

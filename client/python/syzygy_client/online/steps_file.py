@@ -29,7 +29,7 @@ from .names import AssumedName
 
 MARKER = re.compile(r"(?m)^[ \t]*--[ \t]*syzygy:(\S+)[ \t]*(.*)\n?")
 FORMAT_SETTING = "SYZYGY_STEPS_FORMAT"
-_SECOND_FORMAT = "-- syzygy:steps 2"  # an unknown marker to released versions
+_SECOND_FORMAT = "-- syzygy:steps 2"
 _DIGITS = 16
 _WITHOUT_EFFECT_ON_SQL = {
     "dependencies",

@@ -3,7 +3,7 @@
 The rules are those of SQL migrations (docs/stages.md): old code must survive pre-deploy changes, and new code must work both before and
 after post-deploy changes. RunSQL is judged in :mod:`...judging.run_sql`.
 
-These stages are part of plan hashes, and must stay as released. A newly known danger belongs in :mod:`...judging.reviewer`.
+These stages are part of plan hashes, and must stay as in 0.8.0. A newly known danger belongs in :mod:`...judging.reviewer`.
 """
 
 import dis

@@ -625,10 +625,10 @@ class Project:
                 why = re.sub(r"^inferred: | \([^()]*\)$", "", step["why"])
                 runner = "migrate" if self.inference else "django-syzygy"
                 message = f"{runner} runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}"
-                self._add(report, key, "stage", message, hashed=_released_wording(message))
+                self._add(report, key, "stage", message, hashed=_first_wording(message))
 
 
-# Baselines hash the stage reasons in their released wording. The order matters.
+# Baselines hash the stage reasons in the wording of 0.1.0. The order matters.
 _REWORDED = (
     (", which old code cannot violate", ", which all that old code writes keeps"),
     ("revokes privileges that are already revoked", "revokes rights that are gone already"),
@@ -639,9 +639,9 @@ _REWORDED = (
 )
 
 
-def _released_wording(message: str) -> str:
-    for current, released in _REWORDED:
-        message = re.sub(current, released, message)
+def _first_wording(message: str) -> str:
+    for current, first in _REWORDED:
+        message = re.sub(current, first, message)
     return message
 
 

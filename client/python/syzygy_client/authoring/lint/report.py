@@ -38,7 +38,7 @@ class Finding:
     fingerprint: str = ""
     end: int = 0  # the last line of the reported code; an ignore comment may be on any of its lines
     operation: int = -1
-    hashed: str = ""  # the message as first released, if it was reworded: users' baselines contain its hash
+    hashed: str = ""  # the message in its first wording, if it was reworded: users' baselines contain its hash
 
     def place(self) -> str:
         return f"{self.file}:{self.line}:{self.column}"

@@ -24,14 +24,13 @@ from syzygy_client.applying.migrating import (
     CLIENT_VERSION,
     STAGED,
     Migrate,
+    configured,
     is_pre_deploy,
     pre_deploy_options,
     trying,
     voting,
     watching,
 )
-from syzygy_client.applying.migrating import VOTE_MAX as VOTE_MAX  # a released name
-from syzygy_client.applying.migrating import configured as configured
 from syzygy_client.applying.observed import rehearsal, report
 from syzygy_client.applying.observed.observer import Observer
 from syzygy_client.applying.offending_rows import explain_rows
