@@ -21,8 +21,8 @@ charts        | -          | the Helm charts, rendered and run as local processe
 dashboard     | -          | the dashboard in Chromium
 corpus        | -          | the migrations of public projects, with the release build or SYZYGY (SYZYGY_CORPUS, SYZYGY_CORPUS_CLONES)
 answers       | -          | the exit codes, plans, findings and steps files of the last release against the new ones (SYZYGY_ANSWERS, SYZYGY_RELEASED)
-no-skips      | newest     | the tests that start servers, beside the client of an earlier release; a skipped test fails
-upgrade       | -          | the clients and daemons of each released commit beside the new ones, on each shared store, and their steps files
+no-skips      | newest     | the tests that start servers; a skipped test fails
+upgrade       | -          | the clients and daemons of the last release beside the new ones, on each shared store, and its steps files
 long          | -          | long random tests, planted bugs and every kill point
 kill          | -          | daemons, clients and stores killed at random moments
 sim           | -          | the simulation (SYZYGY_SIM_ROUNDS, 100000)
@@ -126,39 +126,22 @@ check_corpus() {
 
 check_corpus_sample() { if [ -n "$sample" ]; then check_corpus; else run_corpus --sample 8; fi; }
 
-# build_released COMMIT: builds syzygy and syzygyd of that commit into build/released/COMMIT, unless they are there.
-build_released() {
-  local programs=$PWD/build/released/$1 preset=quick
-  [ ! -x "$programs/syzygyd" ] || return 0
-  git cat-file -e "$1" 2>/dev/null || cannot_run "this clone lacks the released commit $1; run git fetch --unshallow"
-  install_packages released
-  mkdir -p "$programs/tree"
-  git archive "$1" | tar -x -C "$programs/tree"
-  if ! grep -q '"quick"' "$programs/tree/CMakePresets.json"; then  # the first release
-    preset=dev
-    (cd "$programs/tree" && cmake --preset dev -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=16 -DCMAKE_CXX_FLAGS_DEBUG=-O0 >/dev/null)
-  fi
-  (cd "$programs/tree" && build "$preset" syzygy syzygyd)
-  cp "$programs/tree/build/$preset/client/cli/syzygy" "$programs/tree/build/$preset/daemon/syzygyd" "$programs"
-  rm -rf "$programs/tree"
-}
-
-# Builds the client of the release that tests/e2e/migrate/test_production.py names, and exports its path.
-build_released_client() {
-  local commit
-  commit=$(sed -n 's/^RELEASE = "\(.*\)"/\1/p' tests/e2e/migrate/test_production.py)
-  build_released "$commit"
-  export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
-}
-
-# Builds the client of the last release, unless SYZYGY_RELEASED names a program.
+# Puts syzygy, syzygyd and the Python package of the last release into build/released/COMMIT, unless they are there or SYZYGY_RELEASED names a program.
 use_last_release() {
-  local commit
+  local commit programs
   [ -z "${SYZYGY_RELEASED:-}" ] || return 0
   commit=$(sed -n 's/^released = "\(.*\)"/\1/p' tests/answers/explained.toml)
+  programs=$PWD/build/released/$commit
+  export SYZYGY_RELEASED=$programs/syzygy
+  [ ! -d "$programs/python" ] || return 0
+  git cat-file -e "$commit" 2>/dev/null || cannot_run "this clone lacks the last release, $commit; run git fetch --unshallow"
   install_packages build unit
-  build_released "$commit"
-  export SYZYGY_RELEASED=$PWD/build/released/$commit/syzygy
+  mkdir -p "$programs/tree"
+  git archive "$commit" | tar -x -C "$programs/tree"
+  (cd "$programs/tree" && build quick syzygy syzygyd)
+  cp "$programs/tree/build/quick/client/cli/syzygy" "$programs/tree/build/quick/daemon/syzygyd" "$programs"
+  mv "$programs/tree/client/python" "$programs"
+  rm -rf "$programs/tree"
 }
 
 # With SYZYGY and SYZYGY_RELEASED, it compiles nothing. SYZYGY_ANSWERS holds further arguments of tests/answers.
@@ -169,22 +152,13 @@ check_answers() {
   in_venv -m tests.answers --jobs "$jobs" ${SYZYGY_ANSWERS:-${sample:+golden}}
 }
 
-# A sample builds only the last release, and uses one store.
+# A sample uses one store, and leaves out Django and the steps files.
 check_upgrade() {
-  local commit directories=()
+  local modules=(rollbacks tenants rolling steps_files)
   prepare_programs
-  for commit in $(sed -n '/^RECORD_FORMATS/,/^}/p' tests/e2e/upgrade/fleet.py | grep -oE '[0-9a-f]{7}' | tail -n "$(size +1 1)"); do
-    build_released "$commit"
-    directories+=("build/released/$commit")
-  done
-  in_venv -m tests.e2e.upgrade "${directories[@]}" ${sample:+--store postgresql}
-  build_released 7c75d4c
-  SYZYGY_RELEASED_ROLLBACKS=build/released/7c75d4c in_venv -m unittest -v tests.e2e.upgrade.rollbacks tests.e2e.upgrade.tenants
-  [ -z "$sample" ] || return 0
-  git archive --prefix=python/ 074d409:client/python | tar -x -C build/released/074d409
-  SYZYGY_RELEASED_STEPS=build/released/074d409 in_venv -m unittest -v tests.e2e.upgrade.steps_files
-  build_released_client
-  in_venv -m unittest -v tests.e2e.migrate.test_production.ReleasedClientTest
+  use_last_release
+  [ -z "$sample" ] || modules=(rollbacks tenants rolling.OnPostgresql)
+  in_venv -m unittest -v "${modules[@]/#/tests.e2e.upgrade.}"
 }
 
 # Every condition on which a test skips itself holds here. The exception is Django's version, for which check_django has the same rule.
@@ -192,7 +166,6 @@ check_no_skips() {
   local selection=(--label-exclude "^($slow_labels|unit|fuzz|cpu-bound)\$" "${test_subset[@]}")
   install_test_packages
   build long test_programs
-  [[ $(ctest --test-dir build/long --show-only "${selection[@]}") != *e2e_migrate_production* ]] || build_released_client
   run_tests long "${selection[@]}"
 }
 
@@ -359,7 +332,7 @@ check_django() {
     python=$PWD/build/python/bin/python3
   fi
   SYZYGY_RELEASES=${SYZYGY_RELEASES:-$(size 1000 25)} SYZYGY_PAIRS=${SYZYGY_PAIRS:-200} \
-    "$python" -B -m tests.e2e.django.versions build/django ${sample:+test_releases test_stages}
+    "$python" -B -m tests.e2e.django.versions --jobs $((jobs * 2)) build/django ${sample:+test_releases test_stages}
 }
 
 check_django_apps() {

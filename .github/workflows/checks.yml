@@ -52,8 +52,8 @@ jobs:
         job: ${{ fromJSON(needs.list.outputs.jobs) }}
     runs-on: ${{ inputs.machine }}
     container:
-      # The packages are built on Debian 13. Debian 12 has the oldest g++ that is supported, and the libraries of the earlier releases.
-      image: ${{ (matrix.job == 'gcc' || matrix.job == 'upgrade' || startsWith(matrix.job, 'no-skips')) && 'debian:12' || 'debian:13' }}
+      # The packages are built on Debian 13. Debian 12 has the oldest g++ that is supported.
+      image: ${{ (matrix.job == 'gcc' || startsWith(matrix.job, 'no-skips')) && 'debian:12' || 'debian:13' }}
       # The tests mount a small disk, leave orphaned processes to be reaped, and keep their servers in /dev/shm if it is large and executable.
       options: --privileged --init --tmpfs /dev/shm:exec,size=8g
     timeout-minutes: 300
@@ -67,7 +67,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          fetch-depth: 0 # some tests run the clients of earlier releases
+          fetch-depth: 0 # some checks build the last release
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

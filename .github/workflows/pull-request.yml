@@ -28,7 +28,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-          fetch-depth: 0 # for the comparison with the last release, and the tests with clients of earlier releases
+          fetch-depth: 0 # for the comparison with the last release
       - name: Restore the compiler cache and the test tools
         id: cache
         uses: actions/cache/restore@v4

@@ -42,7 +42,7 @@ jobs:
         run: apt-get update -qq && apt-get install -y -qq --no-install-recommends ca-certificates git
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # some tests run the clients of earlier releases
+          fetch-depth: 0 # for the comparison with the last release
       - name: The tag is the version, and the changelog knows it
         run: |
           git config --global --add safe.directory "$PWD"

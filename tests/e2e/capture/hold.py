@@ -1,6 +1,6 @@
 """A hotfix during the hold of a post-deploy tool step, with each real tool. The check `capture` runs it.
 
-SYZYGY_RELEASED may name the client of an earlier release, which must accept every history that these tests leave.
+SYZYGY_RELEASED may name the client of the last release, which must accept every history that these tests leave.
 """
 
 import json

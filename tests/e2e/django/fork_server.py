@@ -102,7 +102,7 @@ def main() -> None:
     for name in PRELOADED:
         importlib.import_module(name)
     for name in _CLIENT:
-        with suppress(ModuleNotFoundError):  # a released client has fewer modules
+        with suppress(ModuleNotFoundError):  # the last release has fewer modules
             importlib.import_module(f"syzygy_client.{name}")
     gc.freeze()  # or each child's collector would copy every page
     gc.enable()

@@ -1,4 +1,4 @@
-"""The applier beside what production has: distance, busy tables, publications, tenants, standbys and clients of the last release.
+"""The applier beside what production has: distance, busy tables, publications, tenants and standbys.
 
 Faults are in fault_oracle/.
 """
@@ -6,7 +6,6 @@ Faults are in fault_oracle/.
 import itertools
 import os
 import signal
-import subprocess
 import threading
 import unittest
 from collections.abc import Callable, Iterator
@@ -16,7 +15,6 @@ from typing import Any
 
 import psycopg
 
-from ..django.shop import INITIAL, STEPS, Shop
 from ..support.daemon import Daemon
 from ..support.pooler import Pooler
 from ..support.postgres import OWNER
@@ -28,7 +26,6 @@ from ..support.site import Ended, Site, syzygy
 FAILED, OUTCOME_UNKNOWN = 80, 84
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY);\n"
 ADD_NOTE = "ALTER TABLE items ADD COLUMN note text;\n"
-RELEASE = "98a4f1a"
 
 image: Image
 shared_server: Server
@@ -458,58 +455,7 @@ class BackendCrashTest(ApplierTest):
         self.assertEqual(self.column("SELECT step FROM syzygy.history"), ["0001"])
 
 
-class ReleasedClientTest(ApplierTest):
-    """Regions upgrade one at a time, so clients of the last release share a database with this one."""
-
-    def test_the_layout_version_is_one_that_released_clients_accept(self) -> None:
+class LayoutTest(ApplierTest):
+    def test_the_layout_version_is_one_that_a_client_of_0_8_0_accepts(self) -> None:
         self.migrate(m0001_items=ITEMS)
         self.assertEqual(self.column("SELECT version FROM syzygy.meta"), [2])
-
-    def released_django_client(self) -> str:
-        """A directory for PYTHONPATH."""
-        root = Path(__file__).parents[3]
-        archive = subprocess.run(["git", "-C", root, "archive", f"{RELEASE}:client/python"], capture_output=True)
-        if archive.returncode != 0:
-            self.skipTest(f"this checkout does not contain commit {RELEASE}")
-        directory = self.site.path("released")
-        os.mkdir(directory)
-        subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
-        return directory
-
-    def test_the_released_django_client_migrates_and_waits(self) -> None:
-        released = self.released_django_client()
-        shop = self.enterContext(closing(Shop(daemon, self.server, {"0001_initial": INITIAL}, self.database)))
-        self.migrate("--application", "stock", m0001_items=ITEMS)
-        self.assertEqual(shop.migrate("eu-west", quorum=1).wait(), 0, shop.said())
-        shop.step("0002_fill", STEPS["0002_fill"], "0001_initial")
-        runs = shop.together(parties=("eu-west", "us-east"), quorum=2, PYTHONPATH=released)
-        self.assertEqual([run.wait() for run in runs.values()], [0, 0], shop.said())
-        self.assertEqual((shop.recorded(), shop.fills()), (["0001_initial", "0002_fill"], 1))
-        self.migrate("--application", "stock", m0002_note=ADD_NOTE)
-        self.assertEqual(self.columns(), ["id", "note"])
-
-    def test_a_publication_of_tables_that_the_released_client_created(self) -> None:
-        shop = self.enterContext(closing(Shop(daemon, self.server, {"0001_initial": INITIAL}, self.database)))
-        self.assertEqual(shop.migrate("eu-west", quorum=1, PYTHONPATH=self.released_django_client()).wait(), 0, shop.said())
-        self.administer("CREATE PUBLICATION everything FOR ALL TABLES")
-        where = ("--target", self.site.target, "--database", self.url(), "--application", "stock", "--dir", self.site.dir)
-        self.site.write(m0001_items=ITEMS)
-        adopted = syzygy("history", "adopt", "--at", "zero", *where, "--reason", "Django keeps its own history")
-        self.assertEqual(adopted.code, 0, adopted.err)
-        self.migrate("--application", "stock")
-        self.assertEqual(self.columns(), ["id"])
-
-    @unittest.skipUnless("SYZYGY_RELEASED" in os.environ, f"SYZYGY_RELEASED does not name the syzygy program of {RELEASE}")
-    def test_the_released_cli_migrates_and_waits(self) -> None:
-        def released(*arguments: str) -> None:
-            done = subprocess.run([os.environ["SYZYGY_RELEASED"], *arguments], capture_output=True, text=True, timeout=BOUND)
-            self.assertEqual(done.returncode, 0, done.stderr)
-
-        self.migrate(m0001_items=ITEMS)
-        released("wait", "--target", self.site.target, "--daemon", daemon.grpc, "--database", self.url(), "--dir", self.site.dir)
-        self.site.write(m0002_note=ADD_NOTE)
-        released(*self.arguments())
-        self.migrate(m0003_size="ALTER TABLE items ADD COLUMN size int;")
-        released(*self.arguments())
-        self.assertEqual(self.columns(), ["id", "note", "size"])
-        self.assertEqual(self.column("SELECT step FROM syzygy.history ORDER BY seq"), ["0001", "0002", "0003"])

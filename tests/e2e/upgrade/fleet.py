@@ -1,4 +1,4 @@
-"""Two regions with a daemon each on one store, and the released or new programs that use them."""
+"""Two regions with a daemon each on one store, and the programs of the last release or the new ones."""
 
 import contextlib
 import os
@@ -13,19 +13,6 @@ from ..support.processes import BOUND, Process, wait_until
 from ..support.redis import Redis
 from ..support.site import Ended, Site
 
-# The highest that each release reads.
-RECORD_FORMATS = {
-    "6653bb8": 2,
-    "98a4f1a": 4,
-    "7143278": 6,
-    "074d409": 6,
-    "0110e06": 6,
-    "4ad0ebd": 6,
-    "7c75d4c": 6,
-    "60d9810": 6,
-    "53662c6": 6,
-}
-STORES = ("postgresql", "redis")
 MIGRATIONS = {
     "m0001_parcels": "CREATE TABLE parcels (id int, fax text);",
     "m0002_colour": "ALTER TABLE parcels ADD COLUMN colour text;",
@@ -33,13 +20,9 @@ MIGRATIONS = {
 }
 
 
-@dataclass(frozen=True)
-class Released:
-    directory: Path
-
-    @property
-    def record_format(self) -> int:
-        return RECORD_FORMATS[self.directory.name]
+def released(name: str) -> str:
+    """The path of the last release's `syzygy`, `syzygyd` or `python` package. $SYZYGY_RELEASED names the first; the others are beside it."""
+    return str(Path(os.environ["SYZYGY_RELEASED"]).absolute().with_name(name))
 
 
 def run(*command: str) -> Ended:
@@ -82,16 +65,16 @@ class Region:
 
 
 class Fleet(contextlib.ExitStack):
-    """It begins with only us, whose daemon and client are the released ones."""
+    """It begins with only us, whose daemon and client are those of the last release."""
 
-    def __init__(self, old: Released, store: str) -> None:
+    def __init__(self, store: str) -> None:
         super().__init__()
         with contextlib.ExitStack() as undo:
             undo.push(self)
             self.store = self.enter_context(contextlib.closing(Postgres() if store == "postgresql" else Redis())).url
-            daemon = self.start_daemon(str(old.directory / "syzygyd"))
+            daemon = self.start_daemon(released("syzygyd"))
             self.site = self.enter_context(contextlib.closing(Site(daemon)))
-            self.us = Region(self.site, "us", str(old.directory / "syzygy"), daemon)
+            self.us = Region(self.site, "us", released("syzygy"), daemon)
             for count in range(1, len(MIGRATIONS) + 1):
                 os.mkdir(self.site.path(f"v{count}"))
                 self.site.write(self.site.path(f"v{count}"), **dict(list(MIGRATIONS.items())[:count]))

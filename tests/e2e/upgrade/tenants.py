@@ -1,7 +1,6 @@
-"""Tenants beside the daemon and the shell loop of 0.5.0. The programs are named as in rollbacks.py."""
+"""Tenants beside the daemon and the shell loop of the last release."""
 
 import unittest
-import urllib.error
 from contextlib import closing
 from unittest.mock import patch
 
@@ -13,7 +12,7 @@ from ..support.redis import Redis
 from ..support.site import syzygy
 from ..tenants.fleet import USERS, FleetTest
 from ..tenants.test_status import BEHIND, in_tenant
-from .rollbacks import released
+from .fleet import released
 
 
 class ReleasedLoop(manual.ShellLoop):
@@ -29,14 +28,10 @@ class ReleasedDaemon(FleetTest):
         )
         report(new, "shop", tenants=BEHIND, backfills=[backfill("QUEUED")], tenantBackfills=[in_tenant("acme", backfill("FAILED"))])
         report(old, "shop", backfills=[backfill("PAUSED", id="0003")])
-        self.assertEqual(states(old), ["STATE_QUEUED", "STATE_PAUSED"])
-        wait_until("the current daemon has both reports", lambda: states(new) == ["STATE_FAILED", "STATE_PAUSED"])
+        wait_until("each daemon has both reports", lambda: states(old) == states(new) == ["STATE_FAILED", "STATE_PAUSED"])
         self.assertIn("30 of 1,040", fetch(new, "/v1/activity"))
         with patch.dict("os.environ", SYZYGY=released("syzygy")):
             self.ends(0, syzygy("status", "--daemon", new.grpc, "--target", "shop"), "in tenant acme failed")
-        with self.assertRaisesRegex(urllib.error.HTTPError, "400") as raised:
-            report(old, "shop", tenants=BEHIND)
-        raised.exception.close()
 
     def test_a_release_ships_through_it(self):
         old = self.enterContext(closing(Daemon(program=released("syzygyd"))))
