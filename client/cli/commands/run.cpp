@@ -39,6 +39,7 @@ Attempt<std::string> admit_instance(const Context& context, const RunArgs& args,
   if (check.is_confirmed()) end_within = kBriefFinalReportMax;
   Waker waker;
   for (instance.step(); !instance.is_admitted(); instance.step()) {
+    check.disconnect();
     waker.wait(instance.due(), context.stop.fd());
     if (const int signal = context.stop.signal()) return workflow::exit_on(signal);
   }

@@ -146,8 +146,8 @@ class GuardedTarget final : public Target {
   bool is_rehearsal_copy() override { return session_.db().is_rehearsal_copy(); }
 
   bool had_copies() override { return session_.db().keeping() != nullptr && session_.db().keeping()->had_copies(); }
-  void remove_keeping_triggers(const OnProgress& progress, const std::stop_token& stop) override {
-    applier::remove_keeping_triggers(services_, progress, stop);
+  CopiesLeft tidy_copies(const OnProgress& progress, const std::stop_token& stop) override {
+    return applier::tidy_copies(services_, progress, stop);
   }
   Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
                                                   const KeepOptions& keep) override {

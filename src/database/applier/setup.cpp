@@ -133,20 +133,18 @@ Result<void> TargetSetup::record_deployment(const history::AuditEntry& entry) {
 
 // False: another process holds the lock; try again.
 db::Sql<bool> TargetSetup::try_prepare(const db::Identity& here) {
-  auto version = SYZYGY_TRY(ledger_.version());
-  bool copied = false;
-  if (version == history::kLedgerVersion) {
-    auto id = SYZYGY_TRY(ledger_.id());
-    copied = id.has_value() && history::is_copied(*id, here);
-    if (id.has_value() && !copied) return true;
-  }
+  const history::Ledger::Installation installed = SYZYGY_TRY(ledger_.installation());
+  const bool is_current = installed.version == history::kLedgerVersion && installed.id.has_value();
+  const bool copied = is_current && history::is_copied(*installed.id, here);
+  if (is_current && !copied) return true;
   auto prepared = ledger_.prepare(here);
   if (prepared) return prepared;
   if (prepared.error().kind == db::SqlError::Kind::kLockTimeout) return false;
   // A daemon whose store is this database creates the same schema at its first start, without taking our lock.
   // If it has not committed yet, ours violates a unique key of the catalog.
   const db::ErrorClass error_class = db_.classify(prepared.error().state);
-  if (version == 0 && (error_class == db::ErrorClass::kDuplicateObject || error_class == db::ErrorClass::kInvalidData))
+  if (installed.version == 0 &&
+      (error_class == db::ErrorClass::kDuplicateObject || error_class == db::ErrorClass::kInvalidData))
     return false;
   // A read-only role can still vote. Its snapshots treat the database as a copy.
   if (copied && (prepared.error().kind == db::SqlError::Kind::kPermissionDenied ||

@@ -267,6 +267,12 @@ class StepTarget {
   virtual bool is_unnoticed(const migration::PlannedStep& /*step*/) { return false; }
 };
 
+// The application's copies after Target::tidy_copies(). Each is true if it is not known.
+struct CopiesLeft {
+  bool may_exist = true;
+  bool may_have_expired = true;
+};
+
 class Confinement;  // confinement.h
 class StepCounter;  // counting/step_counter.h
 
@@ -406,7 +412,7 @@ class Target : public StepTarget {
   virtual bool had_copies() = 0;
   // Removes the keeping triggers that earlier runs have left, and the grants on copies that their sources no longer
   // justify. A trigger that it cannot remove is reported as a warning.
-  virtual void remove_keeping_triggers(const OnProgress& progress, const std::stop_token& stop) = 0;
+  virtual CopiesLeft tidy_copies(const OnProgress& progress, const std::stop_token& stop) = 0;
   // Why the step could not keep its copies if it ran now. Only reads.
   virtual Result<std::vector<CopyWarning>> foresee_copies(const migration::PlannedStep& step,
                                                           const KeepOptions& keep) = 0;

@@ -21,7 +21,7 @@ syzygy_library(syzygy_db_postgres
   postgres/error_class.cpp postgres/row_guard.cpp postgres/keeping.cpp postgres/partition_indexes.cpp
   postgres/change_log.cpp
   postgres/counting.cpp postgres/lock_log.cpp postgres/reading.cpp
-  postgres/confining.cpp postgres/session_reuse.cpp)
+  postgres/confining.cpp postgres/read_ahead.cpp postgres/session_reuse.cpp)
 target_link_libraries(syzygy_db_postgres PUBLIC syzygy_db syzygy_address syzygy_migration_rewrite PRIVATE fmt::fmt Boost::json PkgConfig::PQ Threads::Threads)
 
 syzygy_library(syzygy_db_sqlite sqlite/backfilling.cpp sqlite/driver.cpp)

@@ -74,6 +74,14 @@ struct OpenChangeLog {
   bool is_in_use = false;
 };
 
+// What earlier runs have left for this one to tidy.
+struct Leftovers {
+  std::vector<OpenChangeLog> open_logs;
+  std::vector<KeepingTrigger> idle_triggers;
+  bool has_copies = false;  // of the application, including logs. It may also be true for one with a similar name.
+  bool has_expired_copies = false;
+};
+
 // How the transactions of a step are checked.
 struct ChangeWatch {
   enum class Phase : std::uint8_t { kBegin, kCheckpoint, kEnd };
@@ -101,7 +109,7 @@ class ChangeLog {
 
   ChangeLog(Connection& db, const TargetOptions& options) : db_(db), options_(options) {}
 
-  // Only reads. `code` is searched for more writes.
+  // Only reads, and rolls the transaction back. `code` is searched for more writes.
   Sql<ChangeForecast> forecast(const std::set<TableWrite>& writes, const std::vector<std::string>& code);
   static std::vector<ChangedTable> tables_in(const std::string& unkept);
   static RefusedGaps gaps_in(const std::string& unkept);
@@ -120,14 +128,15 @@ class ChangeLog {
   // Deferred.
   Sql<void> record_gaps(const std::string& log, const std::vector<ChangeGap>& gaps);
 
-  // Without a log, the idle ones that disarm() has left.
+  // Without a log, the idle ones that disarm() has left. Rolls the transaction back.
   Sql<std::vector<KeepingTrigger>> triggers_of(const std::string& log);
   // Deferred. Dropping takes ACCESS EXCLUSIVE, and making it idle SHARE ROW EXCLUSIVE.
   Sql<void> disarm(const KeepingTrigger& trigger, bool drops);
   // Deferred. Only on the tables that the transaction has locked exclusively.
   Sql<void> drop_idle_triggers();
   Sql<KeptChanges> close(const std::string& log, bool is_finished);
-  Sql<std::vector<OpenChangeLog>> open_logs();
+  // Rolls the transaction back.
+  Sql<Leftovers> leftovers();
   // Deferred. Revokes the application's logs and copies from the roles that can no longer read their sources.
   Sql<void> review_readers();
 
@@ -137,7 +146,7 @@ class ChangeLog {
 };
 
 // A background worker may have neither the project's settings nor its files, so the options are stored with the
-// backfill's settings (backfilling.h). Earlier versions ignore them.
+// backfill's settings (backfilling.h).
 std::string with_change_options(std::string settings, const ChangeOptions& keep);
 Sql<ChangeOptions> change_options_in(Connection& db, const std::string& settings);
 

@@ -67,6 +67,9 @@ struct Query {
   std::vector<std::string> params = {};
 };
 
+// The queries that a repeated read needed after its first round trip, the last time. nullopt: not known.
+using FollowUps = std::optional<std::vector<Query>>;
+
 // A change to another tool's history table, which takes effect as a whole or not at all.
 struct ForeignWrite {
   std::string if_exists;  // nothing is done unless this table exists; empty: no condition
@@ -126,6 +129,8 @@ class Connection {
   virtual Sql<Rows> query(std::string_view sql, const std::vector<std::string>& params = {}) = 0;
   // All in one round trip.
   virtual Sql<std::vector<Rows>> query_all(const std::vector<Query>& queries) = 0;
+  // The same, and that round trip also rolls the transaction back. So does an error. REQUIRES: a transaction.
+  Sql<std::vector<Rows>> query_and_roll_back(std::vector<Query> queries);
   // Deferred.
   virtual Sql<void> write(const Query& query) = 0;
   // Deferred.
@@ -136,7 +141,10 @@ class Connection {
   // ---- transactions
   // Deferred. One snapshot until the transaction ends.
   virtual Sql<void> begin_read() = 0;
-  // Ends it. With `durable`, also waits until what it saw would survive a crash, if this role can arrange that.
+  // Calls begin_read() and `body`, and updates `follow_ups`. If the body needs no other follow-ups than those, all of
+  // it may take one round trip, including end_read(false). Otherwise it may run twice, so it must only query.
+  virtual Sql<void> read_ahead(FollowUps& follow_ups, const std::function<Sql<void>()>& body);
+  // Ends either. With `durable`, also waits until what it saw would survive a crash, if this role can arrange that.
   virtual Sql<void> end_read(bool durable) = 0;
   // Deferred. `prelude` runs before anything takes a snapshot. kLockTimeout if the database has one writer and is busy.
   virtual Sql<void> begin_write(const std::vector<Submitted>& prelude = {}) = 0;

@@ -20,6 +20,19 @@ std::string_view to_string(DdlGuard::Mode mode) {
   return "none";
 }
 
+Sql<std::vector<Rows>> Connection::query_and_roll_back(std::vector<Query> queries) {
+  queries.push_back({"rollback"});
+  auto all = query_all(queries);
+  rollback();  // an error has skipped that statement
+  if (all) all->pop_back();
+  return all;
+}
+
+Sql<void> Connection::read_ahead(FollowUps& /*follow_ups*/, const std::function<Sql<void>()>& body) {
+  SYZYGY_TRY(begin_read());
+  return body();
+}
+
 std::string place_of(const std::vector<std::string>& traits) {
   std::string text = "syzygy place";
   for (const std::string& trait : traits) text += "\n" + trait;

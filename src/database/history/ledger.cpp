@@ -185,6 +185,23 @@ db::Sql<int> Ledger::version() {
   return version_from(*rows);
 }
 
+db::SqlError Ledger::explain_failed_read(db::SqlError error) {
+  failed_ = true;
+  db_.rollback();
+  if (error.kind != db::SqlError::Kind::kRefused) return error;
+  const auto known = version();  // a newer layout is the better explanation
+  return known ? error : known.error();
+}
+
+db::Sql<Ledger::Versioned> Ledger::query_with_version(const std::function<db::Query()>& query) {
+  const auto found = SYZYGY_TRY(find_tables());
+  if (!found) return Versioned{};
+  auto all = db_.query_all({{ledger_sql(db_, "version")}, query()});
+  if (!all) return std::unexpected(explain_failed_read(std::move(all.error())));
+  const int layout = SYZYGY_TRY(version_from(all->front()));
+  return Versioned{layout, layout == 0 ? db::Rows{} : std::move(all->back())};
+}
+
 db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query& also) {
   const auto found = SYZYGY_TRY(find_tables());
   std::vector<db::Query> queries{also};
@@ -217,13 +234,7 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
                        {application_, std::string(kLeadEntry)}});
   }
   auto all = db_.query_all(queries);
-  if (!all) {
-    failed_ = true;
-    if (all.error().kind != db::SqlError::Kind::kRefused) return std::unexpected(all.error());
-    db_.rollback();
-    const auto known = version();  // a newer layout is the better explanation
-    return std::unexpected(known ? all.error() : known.error());
-  }
+  if (!all) return std::unexpected(explain_failed_read(std::move(all.error())));
   const std::vector<db::Rows>& rows = *all;
   Contents contents;
   contents.also = rows[0];
@@ -250,7 +261,8 @@ db::Sql<Ledger::Contents> Ledger::read_all(const RoundId& round, const db::Query
     if (!rows[10].empty()) {
       const db::Row& tables = rows[10].front();
       const bool recorded = truth(tables[1]);
-      // An interrupted run or an earlier version has migrated since, and may have replaced the tables itself.
+      // An interrupted run, or one that recorded no tables, has migrated since, and may have replaced the tables
+      // itself.
       const bool outdated = truth(tables[2]) || !contents.begun.empty();
       if (recorded && !truth(tables[3]) && !(outdated && truth(tables[4]))) contents.restored_schema = tables[0];
       contents.tables_unrecorded = !recorded || truth(tables[2]);
@@ -368,10 +380,10 @@ db::Query Ledger::keeps(const std::string& kept_table, std::size_t applied) cons
   return {std::move(sql), {application_, kept_table}};
 }
 
-db::Sql<std::optional<std::string>> Ledger::id() {
-  auto rows = SYZYGY_TRY(db_.query(ledger_sql(db_, "id"), {application_}));
-  if (rows.empty()) return std::nullopt;
-  return rows.front()[0];
+db::Sql<Ledger::Installation> Ledger::installation() {
+  const auto ids = [&] { return db::Query{ledger_sql(db_, "id"), {application_}}; };
+  const Versioned read = SYZYGY_TRY(query_with_version(ids));
+  return Installation{read.version, read.rows.empty() ? std::nullopt : std::optional(read.rows.front()[0])};
 }
 
 db::Sql<int> Ledger::begin_layout() {
@@ -436,10 +448,13 @@ db::Sql<std::optional<Ledger::Fence>> Ledger::fence() { return read_fence(""); }
 db::Sql<std::optional<Ledger::Fence>> Ledger::lock_fence(bool nowait) { return read_fence(db_.row_lock(nowait)); }
 
 db::Sql<std::optional<Coordinated>> Ledger::coordinated(const db::Identity& here) {
-  auto rows = SYZYGY_TRY(db_.query(std::string("select application, ") + (has_target_ ? "target" : "''") +
-                                       ", id, round from " + t("fence") + " order by application <> $1, application",
-                                   {application_}));
-  for (const db::Row& row : rows) {
+  const auto fences = [&] {
+    return db::Query{std::string("select application, ") + (has_target_ ? "target" : "''") + ", id, round from " +
+                         t("fence") + " order by application <> $1, application",
+                     {application_}};
+  };
+  const Versioned read = SYZYGY_TRY(query_with_version(fences));
+  for (const db::Row& row : read.rows) {
     const bool claimed = !row[3].empty() && !row[3].starts_with(kLocalRoundPrefix);
     if ((claimed || !row[1].empty()) && !is_copied(row[2], here)) return Coordinated{row[0], row[1]};
   }
@@ -468,13 +483,16 @@ db::Sql<std::optional<BegunStep>> Ledger::begun(const StepId& id) {
 }
 
 db::Sql<std::vector<HistoryEntry>> Ledger::history() {
-  auto rows = SYZYGY_TRY(db_.query("select step, direction, stage, content, who, " + db_.millis("at") +
-                                       ", took_ms, round, token, reverted_by is not null, adopted from " +
-                                       t("history") + " where application = $1 order by seq",
-                                   {application_}));
+  const auto changes = [&] {
+    return db::Query{"select step, direction, stage, content, who, " + db_.millis("at") +
+                         ", took_ms, round, token, reverted_by is not null, adopted from " + t("history") +
+                         " where application = $1 order by seq",
+                     {application_}};
+  };
+  const Versioned read = SYZYGY_TRY(query_with_version(changes));
   std::vector<HistoryEntry> entries;
-  entries.reserve(rows.size());
-  for (const db::Row& row : rows) {
+  entries.reserve(read.rows.size());
+  for (const db::Row& row : read.rows) {
     entries.push_back({StepId{row[0]}, direction_of(row[1]), stage_of(row[2]), row[3], row[4], instant_of(row[5]),
                        duration_of(row[6]), RoundId{row[7]}, token_of(row[8]), truth(row[9]), truth(row[10])});
   }
@@ -494,11 +512,15 @@ db::Sql<std::vector<AuditEntry>> Ledger::deployments() {
 }
 
 db::Sql<std::vector<AuditEntry>> Ledger::read_audit(const std::string& selection) {
-  auto rows = SYZYGY_TRY(db_.query("select what, step, detail, who, reason, " + db_.millis("at") + ", token from " +
-                                       t("audit") + " where application = $1 and " + selection,
-                                   {application_}));
+  const auto selected = [&] {
+    return db::Query{"select what, step, detail, who, reason, " + db_.millis("at") + ", token from " + t("audit") +
+                         " where application = $1 and " + selection,
+                     {application_}};
+  };
+  const Versioned read = SYZYGY_TRY(query_with_version(selected));
   std::vector<AuditEntry> entries;
-  for (const db::Row& row : rows) {
+  entries.reserve(read.rows.size());
+  for (const db::Row& row : read.rows) {
     entries.push_back({row[0], StepId{row[1]}, row[2], row[3], row[4], instant_of(row[5]), token_of(row[6])});
   }
   return entries;

@@ -5,6 +5,7 @@
 // in the caller's. The layout is versioned (meta), and a newer one is rejected.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,8 +40,19 @@ class Ledger {
   // Creates or upgrades the tables in its own transaction, and resets a fence row that was copied from another database
   // than `here`. False: another process is doing so; try again.
   db::Sql<bool> prepare(const db::Identity& here);
-  // The generated id of this application's row, if it exists. Needs no transaction.
-  db::Sql<std::optional<std::string>> id();
+
+  // ---- reads that check version() in their own round trip, and are empty if it is 0. An error ends the transaction.
+  struct Installation {
+    int version = 0;
+    std::optional<std::string> id;  // the generated one of this application's row, if that exists
+  };
+  db::Sql<Installation> installation();
+  // The first application, this one or another, that is bound to a target or was last claimed by a run that was not
+  // local. Rows that were copied from another database than `here` do not count.
+  db::Sql<std::optional<Coordinated>> coordinated(const db::Identity& here);
+  db::Sql<std::vector<HistoryEntry>> history();
+  db::Sql<std::vector<AuditEntry>> audit();
+  db::Sql<std::vector<AuditEntry>> deployments();
 
   // ---- reads. REQUIRES: version() has returned a value other than 0. Older layouts can be read.
   struct Fence {
@@ -54,16 +66,10 @@ class Ledger {
   db::Sql<std::optional<Fence>> fence();
   // As fence(), locked until the end of the transaction.
   db::Sql<std::optional<Fence>> lock_fence(bool nowait);
-  // The first application, this one or another, that is bound to a target or was last claimed by a run that was not
-  // local. Rows that were copied from another database than `here` do not count.
-  db::Sql<std::optional<Coordinated>> coordinated(const db::Identity& here);
   db::Sql<std::vector<AppliedRow>> applied();
   db::Sql<bool> is_applied(const StepId& id);
   db::Sql<std::vector<BegunStep>> begun();
   db::Sql<std::optional<BegunStep>> begun(const StepId& id);
-  db::Sql<std::vector<HistoryEntry>> history();
-  db::Sql<std::vector<AuditEntry>> audit();
-  db::Sql<std::vector<AuditEntry>> deployments();
   // The tables that Syzygy has created for the tools of other applications, as Fence::kept_table names them.
   db::Sql<std::vector<std::string>> tables_of_others();
   // See FirstDeployment::other_histories. A first deployment that is in progress does not count. Needs no version().
@@ -140,7 +146,15 @@ class Ledger {
   db::Sql<void> mark_first_deployment(const RunInfo& run);  // once
 
  private:
+  struct Versioned {
+    int version = 0;
+    db::Rows rows;
+  };
+
   db::Sql<bool> find_tables();
+  // `query` is called once the layout of the fence is known.
+  db::Sql<Versioned> query_with_version(const std::function<db::Query()>& query);
+  db::SqlError explain_failed_read(db::SqlError error);
   db::Sql<std::vector<AuditEntry>> read_audit(const std::string& selection);
   db::Sql<void> note_if_amended(const RunInfo& run, const Step& step);
   // For a database without a version: returns the layout from which to upgrade.

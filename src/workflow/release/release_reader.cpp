@@ -54,7 +54,11 @@ HistoryReader::HistoryReader(const Context& context, std::vector<migration::Migr
 Result<Outstanding> HistoryReader::outstanding() {
   history_.reset();
   const auto opened = SYZYGY_TRY(applier::open_target(context_.config.database, options_));
-  applier::Target& target = *opened;
+  return outstanding(*opened);
+}
+
+Result<Outstanding> HistoryReader::outstanding(applier::Target& target) {
+  history_.reset();
   const auto snapshot = SYZYGY_TRY(target.snapshot());
   if (auto refusal = applier::refuses_other_name(target.describe(), options_, snapshot.target))
     return std::unexpected(*refusal);
@@ -117,8 +121,13 @@ ReleaseReader::ReleaseReader(const Context& context, std::vector<migration::Migr
       request_(whole_pre_deploy_request(context.config)),
       database_(context, directory_, request_) {}
 
-Result<ReleaseState> ReleaseReader::read_database() {
-  const auto outstanding = database_.outstanding();
+Result<ReleaseState> ReleaseReader::read_database() { return state_of(database_.outstanding()); }
+
+Result<ReleaseState> ReleaseReader::read_database(applier::Target& target) {
+  return state_of(database_.outstanding(target));
+}
+
+Result<ReleaseState> ReleaseReader::state_of(const Result<Outstanding>& outstanding) const {
   if (!database_.history()) return std::unexpected(outstanding.error());
   ReleaseState state;
   if (outstanding) {

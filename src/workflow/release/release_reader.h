@@ -28,6 +28,8 @@ class HistoryReader {
   // Connects, reads the history and disconnects, because thousands of instances may wait for a migration that needs a
   // connection too. Errors: those of the database and of make_plan().
   Result<Outstanding> outstanding();
+  // The same on the caller's connection.
+  Result<Outstanding> outstanding(applier::Target& target);
 
   // The history from the last outstanding(), even if planning then failed. nullopt if it could not be read.
   [[nodiscard]] const std::optional<std::vector<migration::AppliedStep>>& history() const { return history_; }
@@ -65,6 +67,8 @@ class ReleaseReader {
 
   // Connects to --database if necessary. Errors: the history cannot be read, or belongs to another target.
   Result<ReleaseState> read_database();
+  // The same on the caller's connection.
+  Result<ReleaseState> read_database(applier::Target& target);
   // Errors: those of make_plan().
   Result<ReleaseState> compare_with(const v1::Target& target);
 
@@ -74,6 +78,8 @@ class ReleaseReader {
   [[nodiscard]] const migration::TextHistory& texts() const { return database_.texts(); }
 
  private:
+  [[nodiscard]] Result<ReleaseState> state_of(const Result<Outstanding>& outstanding) const;
+
   std::vector<migration::Migration> directory_;
   migration::PlanRequest request_;
   HistoryReader database_;

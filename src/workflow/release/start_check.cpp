@@ -8,6 +8,7 @@
 #include "base/name.h"
 #include "db/pacing.h"
 #include "workflow/exit_codes.h"
+#include "workflow/pending/migrations.h"
 #include "workflow/release/compatibility.h"
 #include "workflow/release/recent_ids.h"
 #include "workflow/text/messages.h"
@@ -68,6 +69,7 @@ Attempt<void> StartCheck::await_migrations() {
     context_.reporter.set_status("waiting to start: " + last_.text);
     context_.reporter.tick();
     if (last_.kind == kUnmigrated && !std::exchange(advised, true)) context_.reporter.info(kReaderAdvice);
+    disconnect();
     const Duration left = (retries ? plus(unanswered_since(), args_.start_within) : until) - now;
     const Duration pause = backoff.pause(std::uniform_real_distribution<double>(0, 1)(random));
     static_cast<void>(db::pause(std::min(pause, left), context_.quit));
@@ -86,7 +88,8 @@ Duration StartCheck::patience() const { return confirmed_ ? kStartConfirmedWithi
 StartCheck::Verdict StartCheck::check() {
   confirmed_ = false;
   if (!reads_database_) return by_daemon();
-  const auto state = reader_->read_database();
+  const auto state = read_database();
+  if (!state) disconnect();
   const int code = state ? kExitOk : plan_exit_code(state.error());
   if (code == kExitDatabase && !database_failed_) {
     context_.reporter.warn("could not read the database; relying on the daemon: " + state.error().message);
@@ -96,11 +99,18 @@ StartCheck::Verdict StartCheck::check() {
   return state ? by_database(*state) : Verdict{Verdict::Kind::kInvalid, state.error().message, code};
 }
 
+Result<ReleaseState> StartCheck::read_database() {
+  if (database_ == nullptr)
+    database_ = SYZYGY_TRY(applier::open_target(config_.database, target_options(context_, Reach::kToRead)));
+  return reader_->read_database(*database_);
+}
+
 StartCheck::Verdict StartCheck::by_database(const ReleaseState& state) {
   if (!state.pending.empty()) return {Verdict::Kind::kPending, missing_steps_text(state.pending)};
   if (!state.manifest || !state.compared) return {Verdict::Kind::kUnknown, "there are too many migrations to compare"};
   const v1::Compatibility own = compatibility_as_recorded(*state.manifest, *state.compared, config_.release);
   confirmed_ = own.kind() == v1::Compatibility::KIND_COMPATIBLE && !state.plan_error && !args_.start_within_given;
+  if (!confirmed_) disconnect();  // the calls below may then wait long for the daemon
   record(*state.manifest);
   Verdict verdict = verdict_of(compatibility_to_start(context_, &client_, *state.manifest, *state.compared,
                                                       config_.release, daemon_bound(kStartCallMax).until));

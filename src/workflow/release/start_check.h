@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,9 @@ class StartCheck {
 
   // The same without a wait, once the instance is reported: a migration may have begun before that closed the gate.
   Attempt<void> confirm(bool daemon_answers);
+  // After a confirmed check, the connection stays open for confirm(). Call this before a wait, because thousands of
+  // instances may wait at once.
+  void disconnect() { database_.reset(); }
 
   // The start of the time in which the daemon was asked but has not answered. It counts towards --start-within.
   [[nodiscard]] BootTime unanswered_since() const { return unanswered_since_.value_or(BootClock::now()); }
@@ -54,6 +58,7 @@ class StartCheck {
   };
 
   Verdict check();
+  Result<ReleaseState> read_database();
   Verdict by_database(const ReleaseState& state);
   Verdict by_daemon();
   Verdict ask_daemon(const v1::Manifest* manifest);
@@ -68,6 +73,7 @@ class StartCheck {
   const StartOptions& args_;
   Client& client_;
   std::optional<ReleaseReader> reader_;
+  std::unique_ptr<applier::Target> database_;  // null while disconnected
   bool reads_database_;
   bool database_failed_ = false;  // in the last check()
   bool recorded_ = false;

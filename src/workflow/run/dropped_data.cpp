@@ -80,13 +80,15 @@ migration::LintReport lint_secrets(const Config& config, const std::vector<migra
   return migration::lint_with_steps(directory, selected, options);
 }
 
+bool may_keep_secrets(const std::vector<migration::Migration>& directory) {
+  return std::ranges::any_of(directory, [](const migration::Migration& file) {
+    return file.step <= 1 && migration::may_digest(migration::original_of(file).up.text);
+  });
+}
+
 // It removes nothing, because the rules can only guess.
 void warn_of_kept_secrets(const Context& context, const std::vector<migration::Migration>& directory,
                           dropped::CopySession& session) {
-  const auto may_digest = [](const migration::Migration& file) {
-    return file.step <= 1 && migration::may_digest(migration::original_of(file).up.text);
-  };
-  if (std::ranges::none_of(directory, may_digest)) return;
   const Config& config = context.config;
   const auto copies = dropped::list_copies(session, config.application);
   if (!copies || copies->empty()) return;
@@ -282,15 +284,19 @@ void attend_to_copies(const Context& context, Migrations& migrations, const Ende
   if (config.keep_changed == "try" && !keeps_changed_rows(config) && ended.steps_done > 0)
     context.reporter.warn("no changed rows were kept, because keep_changed needs PostgreSQL and keep_dropped");
   if (!migrations.target().had_copies()) return;
-  migrations.target().remove_keeping_triggers(
+  const applier::CopiesLeft copies = migrations.target().tidy_copies(
       [&](const applier::Progress& progress) { report_progress(context.reporter, "", progress); }, context.quit);
+  const bool checks_secrets = copies.may_exist && may_keep_secrets(migrations.directory());
+  // Most runs need no second connection.
+  if (config.revert_to.empty() && !copies.may_have_expired && !checks_secrets) return;
   db::TargetOptions options = target_options(context);
   options.lock_patience = Duration{1};
   auto session = dropped::CopySession::open(config.database, std::move(options));
   if (!session) return;
   if (config.revert_to.empty()) {
-    remove_expired(context, *session, client);
-    return warn_of_kept_secrets(context, migrations.directory(), *session);
+    if (copies.may_have_expired) remove_expired(context, *session, client);
+    if (checks_secrets) warn_of_kept_secrets(context, migrations.directory(), *session);
+    return;
   }
   if (ended.exit_code != kExitOk || migrations.fleet() != nullptr) return;  // see tenants/tenant_copies.h
   const auto snapshot = migrations.target().snapshot();

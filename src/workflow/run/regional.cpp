@@ -60,7 +60,7 @@ void record_excused(const Context& context, applier::Target& target, const Relea
 std::optional<Ended> deployment_obstacle(const Context& context, const MigrateOptions& args, Client& client,
                                          Migrations& migrations) {
   const Config& config = context.config;
-  const auto found = ReleaseReader(context, migrations.directory()).read_database();
+  const auto found = ReleaseReader(context, migrations.directory()).read_database(migrations.target());
   if (!found || found->plan_error) {
     if (!args.checks_pending && !args.checks_compatibility) return std::nullopt;
     return plan_failure(found ? *found->plan_error : found.error());

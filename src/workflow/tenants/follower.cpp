@@ -137,7 +137,7 @@ Attempt<void> complete_tenant(const Context& context, Migrations& migrations, co
   }
   migrations.update_history(actor_of(config), has_applied);
   if (migrations.target().had_copies()) {
-    migrations.target().remove_keeping_triggers(
+    migrations.target().tidy_copies(
         [&](const applier::Progress& progress) { report_progress(context.reporter, "", progress); }, context.quit);
   }
   return record_ahead_like_lead(config, migrations, goal);

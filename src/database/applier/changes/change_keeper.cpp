@@ -84,9 +84,7 @@ EarlyResult ChangeKeeper::start(const std::string& settings) {
 db::Sql<db::ChangeForecast> ChangeKeeper::forecast(const StepWrites& writes) {
   SYZYGY_TRY(db_.begin_read());
   for (const std::string& setting : writes.settings) SYZYGY_TRY(db_.write({setting}));
-  auto foreseen = log_.forecast(writes.listed, writes.code);
-  db_.rollback();
-  return foreseen;
+  return log_.forecast(writes.listed, writes.code);
 }
 
 bool ChangeKeeper::locks_table_with_idle_trigger() {

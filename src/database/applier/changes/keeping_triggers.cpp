@@ -95,18 +95,16 @@ db::Sql<void> KeepingTriggers::drop(const db::KeepingTrigger& trigger, Duration 
 
 std::vector<db::KeepingTrigger> KeepingTriggers::idle() { return list("").value_or(std::vector<db::KeepingTrigger>{}); }
 
-void KeepingTriggers::drop_idle() {
+void KeepingTriggers::drop_idle(const std::vector<db::KeepingTrigger>& triggers) {
   const db::Deadline deadline(kDropPatience);
-  for (const db::KeepingTrigger& trigger : idle()) {
+  for (const db::KeepingTrigger& trigger : triggers) {
     if (trigger.may_drop && !deadline.over()) static_cast<void>(drop(trigger, kTablePatienceMin));
   }
 }
 
 db::Sql<std::vector<db::KeepingTrigger>> KeepingTriggers::list(const std::string& log) {
   SYZYGY_TRY(db_.begin_read());
-  auto triggers = log_.triggers_of(log);
-  db_.rollback();
-  return triggers;
+  return log_.triggers_of(log);
 }
 
 db::Sql<void> KeepingTriggers::transact(const Work& work) { return with_locks({}, kLogPatience, work); }
@@ -143,23 +141,23 @@ db::Sql<void> KeepingTriggers::with_locks(db::LockRequest locks, Duration patien
   }
 }
 
-void remove_keeping_triggers(const StepServices& services, const OnProgress& progress, const std::stop_token& stop) {
+CopiesLeft tidy_copies(const StepServices& services, const OnProgress& progress, const std::stop_token& stop) {
   TargetSession& session = services.session;
   db::Driver& db = session.db();
-  if (db.keeping() == nullptr || !db.connect() || !db.begin_read()) return;
-  const auto logs = db::ChangeLog(db, session.options()).open_logs();
-  db.rollback();
-  if (!logs) return;
+  if (db.keeping() == nullptr || !db.connect() || !db.begin_read()) return {};
+  const auto found = db::ChangeLog(db, session.options()).leftovers();
+  if (!found) return {};
   const OnProgress silently;
   KeepingTriggers tidying(session, services.reporter, silently, stop);
-  tidying.drop_idle();
+  tidying.drop_idle(found->idle_triggers);
   // A region that only votes may be unable to write.
-  static_cast<void>(tidying.transact([&] { return db::ChangeLog(db, session.options()).review_readers(); }));
-  if (logs->empty()) return;
+  if (found->has_copies)
+    static_cast<void>(tidying.transact([&] { return db::ChangeLog(db, session.options()).review_readers(); }));
+  if (found->open_logs.empty()) return {.may_exist = found->has_copies, .may_have_expired = found->has_expired_copies};
   const auto snapshot = services.reader.snapshot({});
-  if (!snapshot) return;
+  if (!snapshot) return {};
   const RemovalDeadlines deadlines(session.options());
-  for (const db::OpenChangeLog& log : *logs) {
+  for (const db::OpenChangeLog& log : found->open_logs) {
     const auto has_backfills = session.backfills().exists();
     const auto backfill = has_backfills.value_or(true) ? session.backfills().incomplete(log.step.id) : std::nullopt;
     if (log.is_in_use || !backfill || (*backfill && (*backfill)->has_worker())) continue;
@@ -170,6 +168,7 @@ void remove_keeping_triggers(const StepServices& services, const OnProgress& pro
     KeepingTriggers(session, services.reporter, of_step, stop)
         .close(log.name, !*backfill && history::is_done(*snapshot, log.step), deadlines);
   }
+  return {};  // a log that was open is a copy now
 }
 
 }  // namespace syzygy::applier

@@ -45,7 +45,7 @@ class KeepingTriggers {
   // Those that could only be disabled. Empty after an error.
   std::vector<db::KeepingTrigger> idle();
   // Drops those that need no wait, for a few seconds at most.
-  void drop_idle();
+  void drop_idle(const std::vector<db::KeepingTrigger>& triggers);
   // A transaction that locks no table of the application.
   db::Sql<void> transact(const Work& work);
 
@@ -68,7 +68,7 @@ std::string gap_text(const db::ChangeGap& gap);
 // As the shared SQL names it.
 std::string name_in_gaps(const db::ChangedTable& table);
 
-// As Target::remove_keeping_triggers().
-void remove_keeping_triggers(const StepServices& services, const OnProgress& progress, const std::stop_token& stop);
+// As Target::tidy_copies().
+CopiesLeft tidy_copies(const StepServices& services, const OnProgress& progress, const std::stop_token& stop);
 
 }  // namespace syzygy::applier

@@ -178,11 +178,7 @@ Result<void> BreakGlassRun::break_glass_end() {
 Result<void> BreakGlassRun::refuse_coordinated() {
   SYZYGY_TRY(session_.read_identity());
   const auto by = session_.with_retries<std::optional<history::Coordinated>>(
-      "read the fence", [&]() -> db::Sql<std::optional<history::Coordinated>> {
-        const auto version = SYZYGY_TRY(ledger_.version());
-        if (version == 0) return std::nullopt;
-        return ledger_.coordinated(session_.identity());
-      });
+      "read the fence", [&] { return ledger_.coordinated(session_.identity()); });
   if (!by) return std::unexpected(by.error());
   if (*by) return std::unexpected(coordinated_error(db_.describe(), **by));
   return {};

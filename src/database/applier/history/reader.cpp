@@ -20,8 +20,12 @@ Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
       const auto kind = db_.connected() ? db::SqlError::Kind::kRefused : db::SqlError::Kind::kLost;
       return std::unexpected(db::SqlError{kind, here.error().message, "", 0});
     }
-    SYZYGY_TRY(db_.begin_read());
-    auto snap = SYZYGY_TRY(read_snapshot(round));
+    history::Snapshot snap;
+    const auto read = [&]() -> db::Sql<void> {
+      snap = SYZYGY_TRY(read_snapshot(round));
+      return {};
+    };
+    SYZYGY_TRY(db_.read_ahead(follow_ups_, read));
     // The caller may report success from this snapshot, and the server can still lose a recent commit.
     using Clock = std::chrono::system_clock;
     const Instant now{std::chrono::duration_cast<Duration>(Clock::now().time_since_epoch()).count()};
@@ -33,30 +37,17 @@ Result<history::Snapshot> HistoryReader::snapshot(const RoundId& round) {
 }
 
 Result<std::vector<history::HistoryEntry>> HistoryReader::history() {
-  return session_.with_retries<std::vector<history::HistoryEntry>>(
-      "read the history", [&]() -> db::Sql<std::vector<history::HistoryEntry>> {
-        auto version = SYZYGY_TRY(ledger_.version());
-        if (version == 0) return std::vector<history::HistoryEntry>{};
-        return ledger_.history();
-      });
+  return session_.with_retries<std::vector<history::HistoryEntry>>("read the history",
+                                                                   [&] { return ledger_.history(); });
 }
 
 Result<std::vector<history::AuditEntry>> HistoryReader::audit() {
-  return session_.with_retries<std::vector<history::AuditEntry>>("read the audit log",
-                                                                 [&]() -> db::Sql<std::vector<history::AuditEntry>> {
-                                                                   auto version = SYZYGY_TRY(ledger_.version());
-                                                                   if (version == 0)
-                                                                     return std::vector<history::AuditEntry>{};
-                                                                   return ledger_.audit();
-                                                                 });
+  return session_.with_retries<std::vector<history::AuditEntry>>("read the audit log", [&] { return ledger_.audit(); });
 }
 
 Result<std::vector<history::AuditEntry>> HistoryReader::deployments() {
-  using Entries = std::vector<history::AuditEntry>;
-  return session_.with_retries<Entries>("read the recorded deployments", [&]() -> db::Sql<Entries> {
-    const int version = SYZYGY_TRY(ledger_.version());
-    return version == 0 ? Entries{} : ledger_.deployments();
-  });
+  return session_.with_retries<std::vector<history::AuditEntry>>("read the recorded deployments",
+                                                                 [&] { return ledger_.deployments(); });
 }
 
 db::Sql<history::Snapshot> HistoryReader::reread(const RoundId& round) {

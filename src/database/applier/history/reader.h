@@ -38,6 +38,7 @@ class HistoryReader {
   history::Ledger& ledger_ = session_.ledger();
   const db::TargetOptions& options_ = session_.options();
   history::BackfillTable& backfills_ = session_.backfills();
+  db::FollowUps follow_ups_;  // of snapshot()
 };
 
 }  // namespace syzygy::applier

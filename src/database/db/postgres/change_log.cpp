@@ -61,10 +61,39 @@ std::vector<ChangeGap> change_gaps_of(const json::value& listed) {
   return gaps;
 }
 
-Sql<json::value> answer_of_query(Connection& db, const std::string& name, const json::object& request) {
+std::vector<KeepingTrigger> keeping_triggers_of(const json::value& listed) {
+  std::vector<KeepingTrigger> triggers;
+  for (const json::value& trigger : listed.as_array())
+    triggers.push_back({changed_table_of(trigger), member_text(trigger, "trigger"), trigger.at("may_drop").as_bool()});
+  return triggers;
+}
+
+std::vector<OpenChangeLog> open_logs_of(const json::value& listed) {
+  std::vector<OpenChangeLog> logs;
+  for (const json::value& entry : listed.as_array()) {
+    OpenChangeLog& log = logs.emplace_back();
+    log.name = member_text(entry, "log");
+    log.step.id = StepId{member_text(entry, "migration")};
+    log.step.direction = member_text(entry, "direction") == "up" ? Direction::kUp : Direction::kDown;
+    log.is_in_use = entry.at("is_in_use").as_bool();
+  }
+  return logs;
+}
+
+Query shared_query(const std::string& name, const json::object& request) {
+  return {expanded_sql(name), {json::serialize(request)}};
+}
+
+Query triggers_query(const std::string& log, const TargetOptions& options) {
+  return shared_query("keeping triggers",
+                      json::object{{"log", null_if_empty(log)}, {"replicas", options.replicas.size()}});
+}
+
+// Rolls the transaction back.
+Sql<json::value> answer_of_query(Connection& db, const Query& query) {
   SYZYGY_TRY(db.write({"set local jit = off"}));
-  const Rows rows = SYZYGY_TRY(db.query(expanded_sql(name), {json::serialize(request)}));
-  return parse_shared_json(rows.front().front());
+  const auto all = SYZYGY_TRY(db.query_and_roll_back({query}));
+  return parse_shared_json(all.front().front().front());
 }
 
 Sql<void> queue_block(Connection& db, const std::string& name, const json::object& request) {
@@ -88,7 +117,7 @@ Sql<ChangeForecast> ChangeLog::forecast(const std::set<TableWrite>& writes, cons
   }
   const json::object request{
       {"writes", std::move(listed)}, {"code", json::value_from(code)}, {"schema", options_.schema}};
-  const json::value answer = SYZYGY_TRY(answer_of_query(db_, "forecast changes", request));
+  const json::value answer = SYZYGY_TRY(answer_of_query(db_, shared_query("forecast changes", request)));
   return ChangeForecast{changed_tables_of(answer.at("tables")), answer.at("runs_code").as_bool()};
 }
 
@@ -168,12 +197,8 @@ Sql<void> ChangeLog::record_gaps(const std::string& log, const std::vector<Chang
 }
 
 Sql<std::vector<KeepingTrigger>> ChangeLog::triggers_of(const std::string& log) {
-  const json::object request{{"log", null_if_empty(log)}, {"replicas", options_.replicas.size()}};
-  const json::value answer = SYZYGY_TRY(answer_of_query(db_, "keeping triggers", request));
-  std::vector<KeepingTrigger> triggers;
-  for (const json::value& trigger : answer.as_array())
-    triggers.push_back({changed_table_of(trigger), member_text(trigger, "trigger"), trigger.at("may_drop").as_bool()});
-  return triggers;
+  const json::value answer = SYZYGY_TRY(answer_of_query(db_, triggers_query(log, options_)));
+  return keeping_triggers_of(answer);
 }
 
 Sql<void> ChangeLog::disarm(const KeepingTrigger& trigger, bool drops) {
@@ -195,18 +220,18 @@ Sql<KeptChanges> ChangeLog::close(const std::string& log, bool is_finished) {
   return kept;
 }
 
-Sql<std::vector<OpenChangeLog>> ChangeLog::open_logs() {
-  const json::object request{{"application", options_.application}};
-  const json::value answer = SYZYGY_TRY(answer_of_query(db_, "open change logs", request));
-  std::vector<OpenChangeLog> logs;
-  for (const json::value& listed : answer.as_array()) {
-    OpenChangeLog& log = logs.emplace_back();
-    log.name = member_text(listed, "log");
-    log.step.id = StepId{member_text(listed, "migration")};
-    log.step.direction = member_text(listed, "direction") == "up" ? Direction::kUp : Direction::kDown;
-    log.is_in_use = listed.at("is_in_use").as_bool();
-  }
-  return logs;
+Sql<Leftovers> ChangeLog::leftovers() {
+  SYZYGY_TRY(db_.write({"set local jit = off"}));
+  SYZYGY_TRY(set_request(db_, request_of(options_.application)));
+  const Query logs = shared_query("open change logs", json::object{{"application", options_.application}});
+  const Query copies{"select /* syzygy */ exists " + expanded_sql("likely own copies") + ", exists " +
+                     expanded_sql("expired copies")};
+  const auto all = SYZYGY_TRY(
+      db_.query_and_roll_back({logs, triggers_query("", options_), Query{expanded_sql("copy settings")}, copies}));
+  return Leftovers{.open_logs = open_logs_of(parse_shared_json(all[0][0][0])),
+                   .idle_triggers = keeping_triggers_of(parse_shared_json(all[1][0][0])),
+                   .has_copies = all[3][0][0] == "t",
+                   .has_expired_copies = all[3][0][1] == "t"};
 }
 
 Sql<void> ChangeLog::review_readers() {

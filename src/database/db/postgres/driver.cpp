@@ -192,6 +192,11 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   // to a pooler may outlive the server, so there only the first answer is reused.
   Result<Identity> identity() override {
     if (connected() && identity_) return pooled() ? *std::exchange(identity_, std::nullopt) : *identity_;
+    if (may_read_system_) {
+      const auto both = query_all({{kDatabaseQuery}, {kSystemQuery}});
+      if (both) return identity_from(both->front(), &both->back());
+      if (!connected()) return std::unexpected(to_error(both.error(), *this, "read the database name"));
+    }
     const auto database = query(kDatabaseQuery);
     if (!database) return std::unexpected(to_error(database.error(), *this, "read the database name"));
     const auto system = query(kSystemQuery);
@@ -384,7 +389,8 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
   }
   void on_connected(std::vector<Rows> answers) override {
     found_ = choose_schema(answers[0]);
-    identity_ = identity_from(answers[1], answers.size() > 4 ? &answers[4] : nullptr);
+    may_read_system_ = answers.size() > 4;
+    identity_ = identity_from(answers[1], may_read_system_ ? &answers[4] : nullptr);
     counting_.on_connected(!answers[2].empty(), answers[3][0][1] == "t");
     is_rehearsal_copy_ = answers[3][0][0] == "t";
     visibility_.forget();
@@ -447,6 +453,7 @@ class PostgresDriver final : public PostgresTransactions, Sessions, DdlGuarding,
 
   const std::string configured_schema_;  // options_.schema is the one that choose_schema() chose
   std::optional<Identity> identity_;     // as read on connecting
+  bool may_read_system_ = false;         // likewise
   Found found_;
   bool is_rehearsal_copy_ = false;
   std::uint64_t step_key_ = 0;

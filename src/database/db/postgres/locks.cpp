@@ -265,23 +265,18 @@ Sql<LockSurvey> PostgresLocks::survey(const LockRequest& request) {
     queries.push_back({found + "select n, oid, mode, certain, lockable from found order by n, depth, oid"});
     queries.push_back({found + holders_in_found()});
   }
-  queries.push_back({"rollback"});  // undoes the settings
 
-  auto begun = db_.begin_read();
-  if (begun) begun = db_.write({"set local jit = off"});  // the planner overestimates a recursive query
-  const auto all = begun ? db_.query_all(queries) : std::unexpected(begun.error());
-  if (!all) {
-    db_.rollback();
-    return std::unexpected(all.error());
-  }
+  SYZYGY_TRY(db_.begin_read());
+  SYZYGY_TRY(db_.write({"set local jit = off"}));  // the planner overestimates a recursive query
+  const auto all = SYZYGY_TRY(db_.query_and_roll_back(std::move(queries)));  // which undoes the settings
   LockSurvey survey;
   for (const std::size_t at : found_at) {
-    for (const Row& row : (*all)[at]) {
+    for (const Row& row : all[at]) {
       survey.found.push_back({std::strtoull(row[0].c_str(), nullptr, 10), row[1],
                               static_cast<migration::LockMode>(std::atoi(row[2].c_str())), row[3] == "t",
                               row[4] == "t"});
     }
-    append_holders((*all)[at + 1], survey.holders);
+    append_holders(all[at + 1], survey.holders);
   }
   return survey;
 }

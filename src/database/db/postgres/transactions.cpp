@@ -24,6 +24,10 @@ constexpr std::size_t kMessageBytesMax = std::size_t{16} << 20;
 
 constexpr std::string_view kKeepsSession = "syzygy.keeps_session";  // set by keeps_session=true in the URL
 
+// Fails if the server's operating system lacks the system call.
+constexpr const char* kClientCheckProbe =
+    "select pg_catalog.set_config('client_connection_check_interval', '1000', true)";
+
 constexpr Origin kOfBegin{Origin::Part::kBegin};
 constexpr Origin kOfCommit{Origin::Part::kCommit};
 
@@ -132,13 +136,13 @@ std::string PostgresTransactions::settings(std::string_view local) const {
   return select;
 }
 
+bool PostgresTransactions::may_check_clients() const {
+  return connected() && options_.client_check_interval.count() > 0 && session_->server_version() >= 140000;
+}
+
 bool PostgresTransactions::checks_clients() {
-  if (!connected() || options_.client_check_interval.count() == 0) return false;
-  if (!checks_clients_) {  // some operating systems lack the system call
-    checks_clients_ =
-        session_->server_version() >= 140000 &&
-        session_->one("select pg_catalog.set_config('client_connection_check_interval', '1000', true)", {}).has_value();
-  }
+  if (!may_check_clients()) return false;
+  if (!checks_clients_) checks_clients_ = session_->one(kClientCheckProbe, {}).has_value();
   return *checks_clients_;
 }
 
@@ -182,11 +186,18 @@ Result<void> PostgresTransactions::connect() {
   const std::size_t own = statements.size();
   for (const Query& first : first_queries()) statements.push_back(with_literals(first));
   statements.insert(statements.end() - 1, "commit");  // so that a refusal of the last does not undo the settings
+  const std::size_t asked = statements.size();
+  const bool probes = may_check_clients() && !checks_clients_.has_value() && !options_.reads_only;
+  if (probes) statements.emplace_back(kClientCheckProbe);
   Replies replies;
   const auto done = session_->script(joined_statements(statements), replies, nullptr);
-  if (!done && (done.error().kind == SqlError::Kind::kLost || replies.done + 1 < statements.size())) {
+  if (!done && (done.error().kind == SqlError::Kind::kLost || replies.done + 1 < asked)) {
     disconnect();
     return std::unexpected(to_error(address_, NotConnected{done.error().message, done.error().state}));
+  }
+  if (probes && replies.done >= asked) {
+    checks_clients_ = done.has_value();
+    replies.rows.resize(asked);
   }
   const Row& backend = replies.rows[1].front();
   pooled_ = backend[0] == "t";
@@ -194,7 +205,7 @@ Result<void> PostgresTransactions::connect() {
   // Every step sets them again, and the server takes longer to compute them than to run a small statement.
   for (std::size_t i = 0; i < timeouts_.size(); ++i)
     timeouts_[i].value = quoted_literal(replies.rows[2].front()[i + 1]);
-  replies.rows.erase(replies.rows.begin() + std::ssize(statements) - 2);
+  replies.rows.erase(replies.rows.begin() + static_cast<std::ptrdiff_t>(asked) - 2);
   replies.rows.erase(replies.rows.begin(), replies.rows.begin() + static_cast<std::ptrdiff_t>(own));
   on_connected(std::move(replies.rows));
   if (withholds_messages_) session_->withhold_messages();
@@ -353,12 +364,17 @@ Sql<void> PostgresTransactions::script(const std::string& statements) {
 }
 
 Sql<Rows> PostgresTransactions::query(std::string_view sql, const std::vector<std::string>& params) {
-  if (queue_.empty()) return on_session([&] { return session_->one(sql, params); });
+  if (queue_.empty() && read_ == nullptr) return on_session([&] { return session_->one(sql, params); });
   auto all = SYZYGY_TRY(query_all({{std::string(sql), params}}));
   return std::move(all.back());
 }
 
 Sql<std::vector<Rows>> PostgresTransactions::query_all(const std::vector<Query>& queries) {
+  if (read_ == nullptr) return send_queries(queries);
+  return read_->answer(queries, [this](const std::vector<Query>& message) { return send_queries(message); });
+}
+
+Sql<std::vector<Rows>> PostgresTransactions::send_queries(const std::vector<Query>& queries) {
   Replies replies{.rows_from = queue_.items().size()};
   for (const Query& one : queries) queue_.add(with_literals(one), {});
   auto done = transmit(replies);
@@ -402,10 +418,35 @@ Sql<void> PostgresTransactions::begin_read() {
   return {};
 }
 
+Sql<void> PostgresTransactions::read_through(ReadAhead& read, const std::function<Sql<void>()>& body) {
+  SYZYGY_TRY(begin_read());
+  read_ = &read;
+  auto done = body();
+  read_ = nullptr;
+  return done;
+}
+
+Sql<void> PostgresTransactions::read_ahead(FollowUps& follow_ups, const std::function<Sql<void>()>& body) {
+  FollowUps expected = std::exchange(follow_ups, std::nullopt);
+  // Once the transaction has ended, a pooler may pass end_read(true) to another server than the one that was read.
+  if (expected && !pooled()) {
+    ReadAhead at_once(std::move(expected));
+    auto done = read_through(at_once, body);
+    if (done && !at_once.has_missed()) follow_ups = at_once.follow_ups();
+    if (!at_once.has_missed() || (!done && !connected())) return done;
+    rollback();
+  }
+  ReadAhead in_turns(std::nullopt);
+  SYZYGY_TRY(read_through(in_turns, body));
+  follow_ups = in_turns.follow_ups();
+  return {};
+}
+
 Sql<void> PostgresTransactions::end_read(bool durable) {
-  if (!durable) return commit();
+  if (!connected()) return not_connected();
+  if (!durable) return in_transaction() ? commit() : Sql<void>{};
   // Unlike flush(), this works for a role that may only read.
-  queue_.add("commit", kOfCommit);
+  if (in_transaction()) queue_.add("commit", kOfCommit);
   queue_.add("begin read write", kOfBegin);
   queue_.add("select pg_catalog.pg_logical_emit_message(true, 'syzygy', '')", {});
   auto done = commit_synchronously({});

@@ -15,6 +15,7 @@
 #include "db/driver.h"
 #include "db/postgres/counting.h"
 #include "db/postgres/message.h"
+#include "db/postgres/read_ahead.h"
 #include "db/postgres/session.h"
 #include "db/postgres/watch.h"
 
@@ -38,6 +39,7 @@ class PostgresTransactions : public Driver {
   Sql<void> require(const Query& condition) final;
 
   Sql<void> begin_read() final;
+  Sql<void> read_ahead(FollowUps& follow_ups, const std::function<Sql<void>()>& body) final;
   Sql<void> end_read(bool durable) final;
   Sql<void> begin_write(const std::vector<Submitted>& prelude = {}) final;
   Sql<void> commit() final;
@@ -104,6 +106,9 @@ class PostgresTransactions : public Driver {
   [[nodiscard]] std::string settings(std::string_view local) const;
   [[nodiscard]] std::string release_timeouts(std::string_view local) const;
   [[nodiscard]] std::vector<std::string> write_settings(std::string_view set, Duration lock_timeout);
+  [[nodiscard]] bool may_check_clients() const;
+  Sql<std::vector<Rows>> send_queries(const std::vector<Query>& queries);
+  Sql<void> read_through(ReadAhead& read, const std::function<Sql<void>()>& body);
   Sql<void> transmit(Replies& replies, std::optional<Duration> abandon_after = std::nullopt);
   void attribute(SqlError& error, const PostgresMessage& message, const Replies& replies);
   Sql<void> watched(const RunOptions& options, std::optional<Duration> abandon_after,
@@ -121,6 +126,7 @@ class PostgresTransactions : public Driver {
   std::uint32_t watch_key_ = 0;              // behind a pooler: see PostgresWatch::Subject
   std::optional<PostgresWatch> watch_;
   std::optional<bool> checks_clients_;
+  ReadAhead* read_ = nullptr;  // set while the body of read_ahead() runs
 };
 
 }  // namespace syzygy::db

@@ -127,10 +127,8 @@ Sql<void> PostgresVisibility::end_row_guard() {
 Sql<bool> PostgresVisibility::policies_allow_all(const RowAccess& access) {
   // Behind a pooler, the address's search path applies only inside Syzygy's transactions.
   SYZYGY_TRY(db_.begin_read());
-  auto all = db_.query_all({{"set local jit = off"}, {policies_query(access)}});
-  db_.rollback();
-  if (!all) return std::unexpected(std::move(all.error()));
-  return all->back().front()[0] == "t";
+  const auto all = SYZYGY_TRY(db_.query_and_roll_back({{"set local jit = off"}, {policies_query(access)}}));
+  return all.back().front()[0] == "t";
 }
 
 }  // namespace syzygy::db
