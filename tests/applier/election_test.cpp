@@ -99,13 +99,6 @@ TEST(Election, AStatementWithAnUnknownOutcomeMayStillRun) {
   EXPECT_FALSE(statements_have_ended(Unsettled{}));
 }
 
-TEST(Election, FindsTheLastStepOfUnknownStage) {
-  Plan plan = plan_with({"1", "2", "3"});
-  EXPECT_EQ(last_of_unknown_stage(plan), std::nullopt);
-  plan.steps[0].stage = plan.steps[1].stage = Stage::kUnknown;
-  EXPECT_EQ(last_of_unknown_stage(plan), StepId{"2"});
-}
-
 TEST(AppliedTally, CountsTheFirstPlanWhicheverPartyAppliesIt) {
   AppliedTally tally;
   tally.begin(plan_with({"1", "2", "3"}).steps);

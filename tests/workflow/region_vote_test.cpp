@@ -18,6 +18,7 @@ class RegionVote : public testing::Test {
   }
 
   void runs(const std::string& release) {
+    region.set_has_reported(true);
     v1::Running& running = *target.add_running();
     running.set_party("eu");
     running.set_release(release);

@@ -23,12 +23,6 @@ bool is_first_deployment(const migration::MigrationPlan& plan) {
   return !plan.first_deployment_reason.empty() && plan.plan.stage == PlanStage::kAll;
 }
 
-std::optional<StepId> last_of_unknown_stage(const Plan& plan) {
-  const auto last = std::find_if(plan.steps.rbegin(), plan.steps.rend(),
-                                 [](const Step& step) { return step.stage == Stage::kUnknown; });
-  return last == plan.steps.rend() ? std::nullopt : std::optional(last->id);
-}
-
 bool prepare_error_disqualifies(const Error& error) { return error.code != ErrorCode::kUnavailable; }
 
 bool claim_error_disqualifies(const Error& error) {

@@ -20,9 +20,6 @@ namespace syzygy::applier {
 // Whether the plan applies both stages because the application has never been deployed to this database.
 bool is_first_deployment(const migration::MigrationPlan& plan);
 
-// The last step whose stage is unknown.
-std::optional<StepId> last_of_unknown_stage(const Plan& plan);
-
 // Whether an error of Target::prepare(), or of Target::claim(), rules this process out as applier. After any other it
 // declines, and may be elected again.
 bool prepare_error_disqualifies(const Error& error);

@@ -51,7 +51,7 @@ bool leaves_a_table(const std::vector<history::AppliedRow>& applied, const std::
   std::set<std::string> tables;
   for (const history::AppliedRow& row : applied) {
     const migration::Migration* one = order.find(row.step.id);
-    // Earlier releases ignored the schema in Flyway's settings.
+    // 0.1.0, which wrote this history, may have ignored the schema in Flyway's settings.
     if (one == nullptr || !one->schema.empty()) {
       tables.clear();
       continue;

@@ -1,4 +1,4 @@
-// emptied_schema.h - detects a reset schema under a history that records none, as earlier releases wrote it.
+// emptied_schema.h - detects a reset schema under a history that records none, as 0.1.0 wrote it.
 //
 // If no schema on the search path has a table, the snapshot of such a history has an OtherSchema whose `recorded` is
 // empty. That alone is no reason to refuse: only the migrations can say whether there should be tables. Pure.

@@ -159,7 +159,7 @@ struct Copy {
   std::vector<KeptDefinition> constraints;
   std::vector<KeptDefinition> indexes;
   std::vector<std::string> triggers;
-  bool is_fully_described = false;  // earlier versions did not record the fields below
+  bool is_fully_described = false;  // false for a copy of 0.3.0, which lacks the fields below
   std::vector<KeptDefinition> other_policies;
   std::string replica_identity;           // empty: the default
   std::vector<KeptDefinition> functions;  // of the triggers, each with its whole statement

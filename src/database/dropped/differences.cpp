@@ -184,7 +184,7 @@ class Comparison {
             : fmt::format("ALTER TABLE {} ATTACH PARTITION {} {}", copy_.parent, table_.sql, copy_.partition_bound));
   }
 
-  // Programs that restore the copies of earlier versions expect every index in the script.
+  // For a copy of 0.3.0, every index is in the script.
   void compare_indexes() {
     for (const KeptDefinition& index : copy_.indexes) {
       const auto is_same = [&](const KeptDefinition& one) {

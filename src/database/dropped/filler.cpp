@@ -18,7 +18,7 @@ namespace {
 constexpr Duration kBatchTimeInUse{20};
 constexpr Duration kBatchTimeUnused{1'000};
 
-// In place of a file node. Earlier versions take such a mark for a restore into the existing object.
+// Stored in a mark in place of a file node.
 constexpr const char* kFilled = "filled";
 
 // The copy has no statistics, and a batch must not scan the live table.

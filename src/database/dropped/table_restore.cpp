@@ -273,7 +273,7 @@ class TableRestore {
     Statements statements{"alter table " + staging + " set logged", "alter table " + staging + " set schema " + schema,
                           fmt::format("alter table {}.{} rename to {}", schema,
                                       db::quoted_identifier(staging_column(copy_)), db::quoted_identifier(name_))};
-    // Earlier versions enabled it for every restore that they began.
+    // A restore that 0.3.0 began has it enabled in any case.
     if (!copy_.row_security) statements.push_back(alter + " disable row level security");
     if (copy_.forces_row_security) statements.push_back(alter + " force row level security");
     return statements;

@@ -1,5 +1,5 @@
 // accepted_change.h - the audit entry of `history accept`, which is the only record of the checksum that it replaced.
-// Its detail is a stored format that earlier releases have also written, so never change it.
+// Its detail is a stored format, so never change it.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,7 @@
 //
 // The first backfill creates it, so the layout's version does not change. A row counts only together with the ledger:
 // the backfill is incomplete while the step has a mark, and complete once the step is in the history. Whatever removes
-// the mark, including a released client, thus ends the backfill. Writes are deferred (db/connection.h), and run in the
+// the mark thus ends the backfill. Writes are deferred (db/connection.h), and run in the
 // caller's transaction.
 #pragma once
 

@@ -1,5 +1,5 @@
-// deployment_record.h - a deployment of repeatable migrations as a row of the audit table, which needs no new layout,
-// so that released clients can still use the database. Pure.
+// deployment_record.h - a deployment of repeatable migrations as a row of the audit table, which needs no new layout.
+// Pure.
 #pragma once
 
 #include <string>

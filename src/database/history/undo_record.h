@@ -1,7 +1,6 @@
 // undo_record.h - keeps, with each applied or begun step of a steps file, the statements that take it back. Pure.
 //
-// They are audit entries, so that the layout of the tables stays one that released clients can use. Their `what` and
-// `reason` are a stored format: never change it.
+// They are audit entries, which need no new layout. Their `what` and `reason` are a stored format: never change it.
 #pragma once
 
 #include <map>

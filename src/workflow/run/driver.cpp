@@ -87,18 +87,9 @@ Ended from_round(const happening::Finished& finished, Outcome outcome, std::stri
   return ended;
 }
 
-// Adds the command with which an operator resolves the round. An older daemon suggests none.
+// Adds the commands with which an operator resolves the round.
 Ended with_resolve_advice(Ended ended, const Config& config) {
-  if (!ended.round) return ended;
-  if (const v1::Cause& known = ended.round->cause(); !known.next().empty()) {
-    ended.cause = cause_text(known, command_completer(config));
-    return ended;
-  }
-  const bool attest = config.database.empty();
-  std::vector<std::string> arguments = {"--target", config.target};
-  if (attest) arguments.insert(arguments.end(), {"--attest-stopped", "--as", "failed"});
-  ended.message += "; next: " + migration::suggest(migration::suggested::kResolve, command_flags(config), arguments);
-  if (attest) ended.message += " (or --as succeeded, if the command completed)";
+  if (ended.round) ended.cause = cause_text(ended.round->cause(), command_completer(config));
   return ended;
 }
 

@@ -65,7 +65,6 @@ Result<Pending> NativeRunner::read_pending(ReadCause cause) {
   const auto identity = SYZYGY_TRY(migrations_.target().identity(current->snapshot));
   named_ = current->snapshot.target == context_.config.target;
   deferred_ = deferred_text(current->plan);
-  if (auto unknown = applier::last_of_unknown_stage(plan)) last_unknown_ = std::move(unknown);
   const auto superseded = SYZYGY_TRY(migrations_.repeatables().superseded(current->snapshot, plan));
   Pending pending = to_pending(*current, identity);
   may_be_rollback_ = may_predate(migrations_.directory(), history::applied_steps(current->snapshot));
@@ -348,7 +347,6 @@ void NativeRunner::explain(Ended& ended) const {
     ended.token = completed_under_.value;
     ended.by_this_process = true;
   }
-  explain_unknown_stage(ended);
 }
 
 // The number of steps that were applied before the round that ended this process, usually as a prefix.
@@ -366,14 +364,6 @@ void NativeRunner::explain_visit(Ended& ended, std::size_t earlier) const {
   const VoteNote note = empty_vote_note(*view, config.party, config.release);
   if (!note.warning.empty()) context_.reporter.warn(note.warning);
   ended.message += note.summary;
-}
-
-// A 0.1.0 daemon rejects an unknown stage with an API-level error, which only its text identifies.
-void NativeRunner::explain_unknown_stage(Ended& ended) const {
-  if (!last_unknown_ || !ended.message.contains(".stage has the value 4, which this daemon does not know")) return;
-  ended.message = "the daemon is version 0.1.0, which does not accept migrations of unknown stage, such as " +
-                  last_unknown_->value + ". Upgrade syzygyd, or pass --stages-after " + last_unknown_->value +
-                  " in every region, so that migrations up to that one need no stage";
 }
 
 void NativeRunner::await_replicas(Ended& ended) {

@@ -75,7 +75,6 @@ class NativeRunner : public Runner {
                                                 std::size_t from_step) const;
   [[nodiscard]] std::size_t applied_before(const Ended& ended) const;
   void explain_visit(Ended& ended, std::size_t earlier) const;
-  void explain_unknown_stage(Ended& ended) const;
   void report(const std::string& step, std::size_t index, const applier::Progress& progress);
   void explain_blocker(int holder);
   [[nodiscard]] Plan plan_of(const v1::Plan& plan) const;
@@ -98,7 +97,6 @@ class NativeRunner : public Runner {
   bool may_be_rollback_ = false;
   std::string deferred_;  // see deferred_text()
   std::string needed_first_;
-  std::optional<StepId> last_unknown_;  // the last step read whose stage is unknown
 
   // From the last claim.
   bool fenced_ = true;

@@ -17,10 +17,7 @@ const v1::Region* find_region(const v1::Target& target, const std::string& party
   return found == target.regions().end() ? nullptr : &*found;
 }
 
-// An older daemon shows only the instances that are running now.
-bool has_reports(const v1::Target& target) {
-  return !target.running().empty() || std::ranges::any_of(target.regions(), &v1::Region::has_reported);
-}
+bool has_reports(const v1::Target& target) { return std::ranges::any_of(target.regions(), &v1::Region::has_reported); }
 
 std::vector<std::string> live_releases(const v1::Target& target, const std::string& party) {
   std::vector<std::string> releases;

@@ -71,7 +71,7 @@ void advise_after_revert(const Context& context, Client& client, bool had_post_d
         "post-deploy migrations are paused, so that no scheduled run applies the reverted ones again. Withdraw or "
         "correct them, and deploy that in every region. To resume afterwards, as an operator, run: " +
         gate("--resume"));
-  } else if (had_post_deploy && !config.regions.empty()) {  // a released daemon, or one that has lost the votes
+  } else if (had_post_deploy && !config.regions.empty()) {  // the daemon is down, or has lost the votes
     context.reporter.warn(
         "the daemon has not confirmed a pause, so a scheduled run of the newer release may apply the reverted "
         "migrations again. To prevent that, as an operator, run: " +

@@ -23,7 +23,7 @@ struct RunPosition {
 
 // For a run whose database session has ended.
 RunReported report_of(v1::ReportRequest::Result result, std::string message, const CodedMessage& coded);
-// The same for a failure. `hint` is only shown here: an older daemon redacts a message that it does not know.
+// The same for a failure. `hint` is shown here, and not sent to the daemon.
 RunReported failure_report(std::string message, const CodedMessage& coded, int code, const std::string& hint);
 
 // Reads the database if the run was cancelled.

@@ -1,8 +1,8 @@
 // page_cursor.h - walks a table page by page, for the backfills that `split` writes.
 //
 // It needs no key and reads each page once, but meets a row again after an update has moved it. That is safe only
-// because the statement's condition excludes the rows that are filled. The position is in the step's mark, in the form
-// that released clients also read and write. Unless a trigger fills the rows that move, last_pass.h finds them.
+// because the statement's condition excludes the rows that are filled. The position is in the step's mark, in a stored
+// format. Unless a trigger fills the rows that move, last_pass.h finds them.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
-// legacy_swap.h - protects the files that `split` wrote before it verified copied columns.
+// legacy_swap.h - protects the files that `split` of 0.1.0 and 0.2.0 wrote, which verify no copied column.
 //
 // Before such a step runs, a CHECK proves that the copy matches the original in every row, including rows that row
 // security hides and rows in child tables. The CHECK stays in force until the swap drops it together with the column.
-// The file itself runs unchanged, so its checksum and the plan hash are those that released clients compute.
+// The file itself runs unchanged, so its checksum and the plan hash stay the same.
 #pragma once
 
 #include <cstddef>
