@@ -488,7 +488,7 @@ TEST(Cause, ANoticeIsNeverALockWait) {
   EXPECT_TRUE(cause.next.empty());
 }
 
-// Released daemons read up to version 4.
+// A daemon of 0.8.0 calls a record corrupt unless it has the lowest version that fits.
 TEST(Cause, OnlyARunningRoundWithAnActivityNeedsRecordVersionFive) {
   EXPECT_LE(round::encode(applying("waiting for a lock").record).front(), '\x04');
   Played p = applying("", lock_wait(1s));
@@ -501,28 +501,10 @@ TEST(Cause, OnlyARunningRoundWithAnActivityNeedsRecordVersionFive) {
   EXPECT_LE(round::encode(p.say(report).record).front(), '\x04');
 }
 
-TEST(Cause, TheNoteOfAReleasedClientStillGivesTheNextAttempt) {
-  const Played p = applying(
-      "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 30 s) holds one: ALTER TABLE "
-      "users; attempt 7 in 4000 ms; giving up in 4 min 50 s (--lock-patience)");
-  EXPECT_EQ(p.cause().next_attempt_at, p.now + 4s);
-  EXPECT_EQ(p.cause().attention, Attention::kNeedsSomebody);
-}
-
-TEST(Cause, TheNoteOfTheFirstReleaseNamesTheHolderAndWhatEndsIt) {
-  const Played p = applying(
-      "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 300 s) holds one: ALTER TABLE "
-      "users; attempt 7 of 60 in 4000 ms");
-  const Cause cause = p.cause();
-  EXPECT_EQ(cause.text,
-            "eu-west is applying 0042 (1 of 1) and is waiting for a lock held by session 651 (psql, idle in "
-            "transaction, for 300 s).");
-  ASSERT_TRUE(cause.lock);
-  EXPECT_EQ(cause.lock->pid, 651);
-  EXPECT_EQ(cause.next_attempt_at, p.now + 4s);
-  EXPECT_THAT(cause.counts, ElementsAre("attempt 7 of 60"));
-  ASSERT_EQ(cause.next.size(), 1U);
-  EXPECT_THAT(cause.next[0].command, HasSubstr("pg_terminate_backend(651)"));
+TEST(Cause, ANoteAloneIsNeverALockWait) {
+  const Cause cause = applying("waiting for a lock on users, held by session 651 (psql); attempt 7 in 4000 ms").cause();
+  EXPECT_EQ(cause.attention, Attention::kWorks);
+  EXPECT_FALSE(cause.lock);
 }
 
 round::Join vote_of(const std::string& party, Stage stage, const std::string& release) {

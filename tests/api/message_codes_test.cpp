@@ -4,7 +4,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "api/lock_wait.h"
 #include "round/command.h"
 
 namespace syzygy::api {
@@ -78,19 +77,6 @@ TEST(MessageCodes, AValueOfTheWrongKindIsDropped) {
           << argument;
     }
   }
-}
-
-TEST(MessageCodes, ALockWaitIsRecognisedInAStoreWithoutTypedProgress) {
-  const auto wait = parse_legacy_lock_wait(describe({"RETRY_AFTER_LOCK_TIMEOUT",
-                                                     {{"timeout", "500"},
-                                                      {"session", "session 7 (psql)"},
-                                                      {"attempt", "6"},
-                                                      {"delay", "4000"},
-                                                      {"remaining", "60000"}}}));
-  ASSERT_TRUE(wait.has_value());
-  EXPECT_EQ(wait->lock.pid, 7);
-  EXPECT_EQ(wait->attempt, 6);
-  EXPECT_EQ(wait->retry_in, Duration{4'000});
 }
 
 // The encoding identifies a repeated request, also to a daemon that knows no codes.

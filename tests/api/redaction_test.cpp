@@ -24,9 +24,9 @@ TEST(RedactError, KeepsThePlaceTheNamesAndTheState) {
       redact_error("db/0002_rate.sql:3: ERROR: new row for relation \"couriers\" violates check constraint "
                    "\"rate_check\". DETAIL: Failing row contains (1, MARKER).\n"
                    "PostgreSQL shop at db:5432 refuses this statement of step 0002: UPDATE couriers SET a = 'MARKER'\n"
-                   "Nothing of this step is left in the database: its transaction was rolled back."),
+                   "The migration was rolled back, and nothing was applied."),
       "db/0002_rate.sql:3: ERROR: new row for relation \"couriers\" violates check constraint \"rate_check\" "
-      "(SQLSTATE 23514)\nNothing of this step is left in the database.\n"
+      "(SQLSTATE 23514)\nThe migration was rolled back.\n"
       "For the full error, see the applier's output or the database's log.");
   EXPECT_EQ(first_line_kept("shop.0002_fill failed with DataError at shop/migrations/0002_fill.py:7: invalid input "
                             "syntax for type double precision: \"MARKER\""),
@@ -35,29 +35,16 @@ TEST(RedactError, KeepsThePlaceTheNamesAndTheState) {
   EXPECT_EQ(first_line_kept("1.sql:1: UNIQUE constraint failed: t.a, t.b"),
             "1.sql:1: UNIQUE constraint failed: t.a, t.b");
   EXPECT_EQ(
-      first_line_kept("1.sql:2: PostgreSQL shop at db:5432 refuses a statement of step 0001: ERROR: division by "
-                      "zero\nThe statement: SELECT 'MARKER'"),
-      "1.sql:2: PostgreSQL shop at db:5432 refuses a statement of step 0001: ERROR: division by zero (SQLSTATE 22012)");
-  EXPECT_EQ(
       first_line_kept("PostgreSQL shop at db:5432: could not claim: ERROR: permission denied for table fence. HINT: x"),
       "PostgreSQL shop at db:5432: could not claim: ERROR: permission denied for table fence (SQLSTATE 42501)");
 }
 
 TEST(RedactError, LeavesWhatAClientWritesItself) {
   for (const char* message :
-       {"", "./migrate.sh ended with code 3", "true ended well", "the command flyway was not found; nothing was run",
-        "stopped after --apply-timeout 1.5 s, rolled back", "stopped after --apply-timeout 2 min 5 s, rolled back",
-        "the lease was lost: the command was stopped, but whether its database sessions have ended cannot be seen",
-        "step 0002 runs outside a transaction, and its connection was lost: nobody knows how far it came",
-        "shop.0002_fill failed with ValueError at shop/migrations/0002_fill.py:7",
-        "1.sql:1: no lock on public.users within 5 min (--lock-patience): session 7 (psql, idle, for 9 s) holds one"}) {
-    EXPECT_EQ(redact_error(message), message);
-  }
-}
-
-TEST(RedactError, LeavesTheCurrentWordingToo) {
-  for (const char* message :
-       {"./migrate.sh exited with code 3", "true succeeded", "stopped while claiming the fence",
+       {"", "the command flyway was not found; nothing was run", "stopped after --apply-timeout 1.5 s, rolled back",
+        "stopped after --apply-timeout 2 min 5 s, rolled back",
+        "shop.0002_fill failed with ValueError at shop/migrations/0002_fill.py:7", "./migrate.sh exited with code 3",
+        "true succeeded", "stopped while claiming the fence",
         "aborted: the command was stopped, but the end of its database sessions cannot be verified",
         "step 0002 may be partly applied: it runs outside a transaction, and its connection was lost",
         "shop.0002 runs outside a transaction, and its connection was lost: it may be partly applied",
@@ -90,7 +77,7 @@ TEST(RedactError, OmitsWhatItDoesNotRecognise) {
            "1.sql:1: ERROR: MARKER.sql:1: division by zero",
            "1.sql:1: ERROR: invalid input syntax for type integer: \"x\nrelation \"MARKER\" does not exist\"",
            "1.sql:1: CHECK constraint failed: a <> 'MARKER'",
-           "shop.0002 failed with InternalError: MARKER ended with code 1",
+           "shop.0002 failed with InternalError: MARKER exited with code 1",
            "shop.0002 failed with InternalError: MARKER.sql: division by zero",
            "Traceback (most recent call last):\nValueError: MARKER",
        }) {
@@ -120,22 +107,11 @@ TEST(RedactError, TakesTheStateThatTheClientGives) {
   EXPECT_THAT(redact_error("1.sql:1: ERROR: x\nSQLSTATE: 12345\nmore"), Not(HasSubstr("12345")));
 }
 
-TEST(RedactNote, KeepsWhatTheCauseOfALockWaitNeeds) {
+TEST(RedactNote, KeepsWhatAClientWritesItself) {
   for (const char* note :
-       {"", "waiting for a lock, attempt 2", "a lock was not given within 500 ms; attempt 2 of 60",
-        "a lock was not given within 500 ms, session 651 (psql, idle in transaction, for 300 s) holds one: ALTER TABLE "
-        "users; attempt 7 of 60 in 4000 ms",
-        "waiting until public.users can be locked, and nobody waits behind this: session 7 (app (eu), active, for 2 s) "
-        "holds a lock, and 2 more do; giving up in 4 min 58 s (--lock-patience)",
-        "blocked by a break-glass run: session 7 (syzygy, idle)", "runs ./migrate.sh",
-        "40 % done, about 5 s left (building index: scanning table); it waits for session 7 (psql): REINDEX INDEX i"}) {
-    EXPECT_EQ(redact_note(note), note);
-  }
-}
-
-TEST(RedactNote, KeepsTheCurrentWordingToo) {
-  for (const char* note :
-       {"timed out after 500 ms waiting for a lock; attempt 2 in 100 ms",
+       {"", "blocked by a break-glass run: session 7 (syzygy, idle)",
+        "40 % done, about 5 s left (building index: scanning table); blocked by session 7 (psql): REINDEX INDEX i",
+        "timed out after 500 ms waiting for a lock; attempt 2 in 100 ms",
         "timed out after 500 ms waiting for a lock, held by session 7 (psql): ALTER TABLE users; attempt 7 in 4000 ms",
         ("waiting for a lock on public.users, held by session 7 (app (eu), active, for 2 s) and 2 more; no queries are "
          "blocked; giving up in 4 min 58 s (--lock-patience)"),
@@ -155,10 +131,11 @@ TEST(RedactNote, CutsAStatementBeforeItsValues) {
   EXPECT_EQ(redact_note("INSERT INTO \"users\" VALUES ('MARKER')"), "INSERT INTO \"users\" VALUES ...");
   EXPECT_EQ(redact_note("alter role app password 'MARKER'"), "alter role app password ...");
   EXPECT_EQ(
-      redact_note("a lock was not given within 500 ms: UPDATE users SET a = 'x; runs MARKER'; attempt 2 in 100 ms"),
-      "a lock was not given within 500 ms: UPDATE users SET ...; attempt 2 in 100 ms");
-  EXPECT_EQ(redact_note("still running, for 10 s: filling users: a = 'MARKER'; 5 % done (page 5 of 99)"),
-            "still running, for 10 s: filling users: ...; 5 % done (page 5 of 99)");
+      redact_note(
+          "timed out after 500 ms waiting for a lock: UPDATE users SET a = 'x; running MARKER'; attempt 2 in 100 ms"),
+      "timed out after 500 ms waiting for a lock: UPDATE users SET ...; attempt 2 in 100 ms");
+  EXPECT_EQ(redact_note("still running after 10 s: filling users: a = 'MARKER'; 5 % done (page 5 of 99)"),
+            "still running after 10 s: filling users: ...; 5 % done (page 5 of 99)");
   for (const char* note : {"SET app.key TO MARKER", "ALTER TABLE t ADD a text DEFAULT \"MARKER\"", "DO $$ MARKER $$",
                            "COMMENT ON TABLE t IS E'MARKER'", "CREATE /* MARKER */ TABLE t", "CALL f('MARKER')"}) {
     EXPECT_THAT(redact_note(note), Not(HasSubstr("MARKER")));
@@ -166,8 +143,8 @@ TEST(RedactNote, CutsAStatementBeforeItsValues) {
 }
 
 TEST(RedactNote, OmitsEveryNotice) {
-  for (const char* note : {"NOTICE:  MARKER", "HINWEIS:  MARKER", "WARNING:  x; it waits for session 7 (MARKER)",
-                           "INFO:  x\nblocked by session 7 (MARKER)", "MARKER", ": runs MARKER"}) {
+  for (const char* note : {"NOTICE:  MARKER", "HINWEIS:  MARKER", "WARNING:  x; blocked by session 7 (MARKER)",
+                           "INFO:  x\nblocked by session 7 (MARKER)", "MARKER", ": running MARKER"}) {
     EXPECT_EQ(redact_note(note), "(see the applier's output)");
   }
 }

@@ -42,7 +42,7 @@ std::string runner_of(const round::Round& r) {
 constexpr Duration kLockWaitEscalatesAfter{10'000};
 
 std::optional<LockWait> lock_wait_of(const round::Progress& progress) {
-  if (!progress.activity) return parse_legacy_lock_wait(progress.note);
+  if (!progress.activity) return std::nullopt;
   const round::Activity& activity = *progress.activity;
   if (activity.kind != round::Activity::Kind::kLockWait) return std::nullopt;
   LockWait wait;
@@ -59,10 +59,7 @@ void add_lock_wait(const round::Progress& progress, std::string& text, Cause& ou
   const Lock& lock = wait->lock;
   out.attention = wait->needs_operator ? Attention::kNeedsSomebody : Attention::kWaits;
   if (wait->retry_in) out.next_attempt_at = progress.at + *wait->retry_in;
-  if (wait->attempt) {
-    out.counts.push_back("attempt " + std::to_string(*wait->attempt) +
-                         (wait->attempts_max ? " of " + std::to_string(*wait->attempts_max) : ""));
-  }
+  if (wait->attempt) out.counts.push_back("attempt " + std::to_string(*wait->attempt));
   text += lock.holder.empty() ? " and is waiting for a lock" : " and is waiting for a lock held by " + lock.holder;
   if (lock.pid != 0) out.next.push_back(suggest_termination(lock.pid));
   out.lock = lock;

@@ -24,28 +24,14 @@ constexpr std::string_view kClientMessages[] = {
     "stopped while claiming the fence",
     "could not recompute the plan: {*}",
     "PostgreSQL {word} at {word} rejected the connection: {*}",
-    // Earlier wording
-    "{word} ended well",
-    "{word} ended with code {n}",
     "the command {word} was not found; nothing was run",
     "the command {word} cannot be executed; nothing was run",
     "the command was not started: {*}",
-    "{type}: the command was stopped, but whether its database sessions have ended cannot be seen",
-    "{type}: the command was stopped, but whether its database sessions have ended cannot be seen without --database",
     "stopped after --apply-timeout {time}, rolled back",
-    "step {word} of the round is not pending here any more; nothing of it was run",
-    "what is pending here is not what the round has left; nothing of it was run",
-    "step {word} runs outside a transaction, and its connection was lost: nobody knows how far it came",
-    "{word} runs outside a transaction, and its connection was lost: nobody knows how far it came",
-    "the connection was lost {n} times during step {word}, and each time it was rolled back {*}",
     "fenced out by token {n}",
     "blocked by session {n} {()}",
-    "blocked while it claimed",
-    "stopped while it claimed",
-    "the plan cannot be made any more: {*}",
     "PostgreSQL {word} at {word} cannot be reached: {*}",
     "PostgreSQL {word} at {word} is not ready: {*}",
-    "PostgreSQL {word} at {word} refuses: {*}",
     "PostgreSQL {word} at {word} is the target {*}",
 };
 
@@ -60,8 +46,6 @@ constexpr std::string_view kErrorLocations[] = {
 
 // The same after the name of a migration file.
 constexpr std::string_view kFileLocations[] = {
-    ":{n}: PostgreSQL {word} at {word} refuses a statement of step {n}",  // 0.1.0
-    ":{n}: SQLite {word} refuses a statement of step {n}",
     ":{n}",
     "",
 };
@@ -75,15 +59,6 @@ constexpr std::string_view kClientErrors[] = {
     "every attempt was cancelled because it blocked other sessions for longer than --yield-after {*}",
     "transaction control is not allowed in a transactional migration; {*}",
     "the migration ended its own transaction, or ran CLOSE ALL",
-    // Earlier wording
-    "no lock on {word} within {time} (--lock-patience): session {n} {()} holds one",
-    "no lock on {word} within {time} (--lock-patience): {*}",
-    "it waited for a lock, and others waited behind it for longer than --lock-timeout",
-    "it waited for a lock, and others waited behind it for longer than --lock-timeout {()}",
-    "stopped each time for sessions that waited behind it for longer than --yield-after{*}",
-    "transaction control in a step that is to run in one transaction {*}",
-    "the step's statements ended the transaction that guards them",
-    "the step's statements ended the transaction that guards them, or ran CLOSE ALL",
     "session {n} {()} is still building this index after {time} (--lock-patience)",
     "another run holds it",
 };
@@ -94,10 +69,6 @@ constexpr std::string_view kStepStates[] = {
     "The migration was rolled back",
     "The migration is partly applied",
     "The statement committed an unknown part of its work",
-    // Earlier wording
-    "Nothing of this step is left in the database",
-    "What ran of this step before stays in the database",
-    "This statement commits as it goes. A part of it stays in the database",
 };
 
 std::optional<std::string> match_any_whole(std::span<const std::string_view> phrases, std::string_view text) {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kNoteOmitted = "(see the applier's output)";
 
-// The parts of a released client's note. The first match counts. A notice from the database begins with its severity,
+// The parts of a note. The first match counts. A notice from the database begins with its severity,
 // in the server's language, and so matches none.
 constexpr std::string_view kNotePhrases[] = {
     // Lock waits
@@ -29,26 +29,12 @@ constexpr std::string_view kNotePhrases[] = {
     "terminated",
     "already ended",
     "could not terminate the session: {*}",
-    "a lock was not given within {n} ms",
-    "a deadlock with another session was broken here",
     "the transaction conflicted with a concurrent one",
     "waiting for replica PostgreSQL {word} at {word}: ",
     "it is {n} bytes behind",
-    "gave way to those who waited behind it",
     "waiting for a lock",
-    "waiting until {text} can be locked, and nobody waits behind this",
-    "waiting for another process that migrates",
     "waiting for the old session to end",
-    "another session is building this index; waiting for its end",
-    "the run before (token {n}) was not fenced and is not known to have ended: waiting {time} in all",
     "blocked by ",
-    "it waits for ",
-    "1 session waits behind it, for {time}",
-    "{n} sessions wait behind it, for {time}",
-    "told to end",
-    "already gone",
-    "may not be told to end: {*}",
-    "attempt {n} of {n}",
     "attempt {n}",
     "giving up in {time} (--lock-patience)",
     // Lock holders
@@ -57,7 +43,6 @@ constexpr std::string_view kNotePhrases[] = {
     "the old applier",
     "a break-glass run",
     "an unidentified session",
-    "a session that cannot be seen",
     "another process",
     "a prepared transaction",
     "the prepared transaction ",
@@ -74,9 +59,7 @@ constexpr std::string_view kNotePhrases[] = {
     "dropped the INVALID index {text} left by an earlier build; rebuilding it",
     "PostgreSQL {word} at {word} has not answered for {time} and accepts no new connections {*}",
     "statement {n} of {n}",
-    "runs {word}",
     "filling {word}",
-    "still running, for {time}",
     "{n} % done, about {time} left {()}",
     "{n} % done {()}",
     "initializing",
@@ -85,36 +68,20 @@ constexpr std::string_view kNotePhrases[] = {
     "waiting for readers before marking dead",
     "waiting for readers before dropping",
     "waiting for old snapshots",
-    "goes on with statement {n} of {n}: what stands before it was done by an earlier run",
-    "goes on at page {n} of {n}, where an earlier run stood",
-    "an earlier run was stopped in the middle of this statement; finishing it",
-    "dropped the INVALID index {text} that an earlier build left; building it anew",
     "warning: the backfill of {word} fires these triggers for every row: {type}",
     "warning: the backfill of {word} skips the rows that row-level security hides from this role",
-    "PostgreSQL {word} at {word} has not answered for {time}, and takes no new connection either {*}",
     "PostgreSQL {word} at {word} cannot be reached: {*}",
     "PostgreSQL {word} at {word} is not ready: {*}",
 };
 
 // Only after one of those.
 constexpr std::string_view kNoteConnectives[] = {
-    ", held by ",
-    " and {n} more",
-    " holds one",
-    " holds a lock",
-    ", and {n} more do",
-    " and others",
-    " in {n} ms",
-    ": ",
-    "; ",
-    ", ",
+    ", held by ", " and {n} more", " and others", " in {n} ms", ": ", "; ", ", ",
 };
 
 // What a client appends to a statement.
 constexpr std::string_view kAfterStatement[] = {
-    "; attempt {n} ",         "; giving up in {time}",         "; {n} % done",
-    "; it waits for ",        "; 1 session waits behind it",   "; blocked by session {n} (",
-    "; blocking {n} session", "; {n} sessions wait behind it",
+    "; attempt {n} ", "; giving up in {time}", "; {n} % done", "; blocked by session {n} (", "; blocking {n} session",
 };
 
 std::optional<PhraseMatch> match_first(std::span<const std::string_view> phrases, std::string_view text) {

@@ -4,8 +4,8 @@
 // is rebuilt from the parts that match a known template (phrase.h), and everything else is omitted. A reworded,
 // translated or unknown message therefore loses detail, but does not leak. Pure.
 //
-// The templates are frozen, which tests/architecture/messages_test.py checks. Daemons of different versions recognise a
-// repeated request by a digest of the redacted text, so they must all redact it alike.
+// The templates are frozen, which tests/architecture/messages_test.py checks. A daemon recognises a repeated request by
+// a digest of the redacted text, so it must redact what a client of 0.8.0 sends as a daemon of 0.8.0 does.
 #pragma once
 
 #include <string>
@@ -17,7 +17,7 @@ namespace syzygy::api {
 // its object names, and the SQLSTATE: that of a last line "SQLSTATE: 23505", or else the template's.
 std::string redact_error(std::string_view message);
 
-// A progress note. Keeps what lock_wait.h reads of a lock wait, and the leading keywords and names of a statement.
+// A progress note. Keeps the sessions and times of a lock wait, and the leading keywords and names of a statement.
 std::string redact_note(std::string_view note);
 
 }  // namespace syzygy::api

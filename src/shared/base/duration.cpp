@@ -21,8 +21,6 @@ std::optional<Duration> duration_unit(std::string_view name) {
 }  // namespace
 
 std::expected<Duration, DurationError> parse_duration(std::string_view text, const DurationRules& rules) {
-  const bool negative = text.starts_with('-');  // valid only for zero: released daemons accept "-0s"
-  if (negative) text.remove_prefix(1);
   const bool bare = text.find_first_not_of(kDecimalDigits) == std::string_view::npos;
   Duration total{0};
   bool too_long = false;  // reported last, so that malformed text is never called too long
@@ -34,7 +32,7 @@ std::expected<Duration, DurationError> parse_duration(std::string_view text, con
 
     const bool zero = digits.find_first_not_of('0') == std::string_view::npos;
     const auto unit = duration_unit(bare && (rules.bare_seconds || zero) ? "s" : name);
-    if (digits.empty() || !unit || (negative && !zero)) return std::unexpected(DurationError::kMalformed);
+    if (digits.empty() || !unit) return std::unexpected(DurationError::kMalformed);
 
     std::int64_t count = 0;
     const bool fits = std::from_chars(digits.data(), digits.data() + digits.size(), count).ec == std::errc();
