@@ -604,13 +604,6 @@ TEST_P(StoreConformance, NoIncrementIsLost) {
   for (std::size_t i = 0; i < rows.size(); ++i) EXPECT_EQ(rows[i].revision, i + 1);
 }
 
-TEST_P(StoreConformance, AWatchMayBeSetReplacedAndEnded) {
-  store_->watch([](const std::string&, const store::Version&) {});
-  store_->watch([](const std::string&, const store::Version&) {});
-  commit_one(*store_, {.key = "a"});
-  store_->watch({});
-}
-
 // --- Several handles on one store ------------------------------------------------------------------------------------
 
 namespace {
@@ -643,6 +636,30 @@ class Hints {
 };
 
 }  // namespace
+
+TEST_P(StoreConformance, AWatchMayBeSetReplacedAndEnded) {
+  Hints replaced;
+  Hints ended;
+  Hints last;
+  // Only a shared store gives hints, and only of another handle's commits.
+  const auto other = store_->shared() ? backend_->open() : nullptr;
+  store::Store& writer = other ? *other : *store_;
+  const auto commit_and_await = [&](const std::string& key, Hints& hints) {
+    const store::Version version = commit_one(writer, {.key = key});
+    EXPECT_TRUE(!other || hints.wait_for(key, version)) << key;
+  };
+  store_->watch(replaced.hint());
+  store_->watch(ended.hint());
+  commit_and_await("a", ended);
+  store_->watch({});
+  const std::size_t heard = ended.size();
+  commit_one(writer, {.key = "b"});
+  store_->watch(last.hint());
+  commit_and_await("c", last);
+  store_->watch({});
+  EXPECT_EQ(replaced.size(), 0U);
+  EXPECT_EQ(ended.size(), heard);
+}
 
 TEST_P(SharedStoreConformance, HandlesShareRecordsAndEpoch) {
   const auto one = backend_->open();
