@@ -28,16 +28,6 @@ Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Cli
   }
 }
 
-Error explain_old_daemon(Error error, const std::string& feature) {
-  if (error.reason != "FIELD_MISSING" || metadata_of(error, "field") == "reason") return error;
-  return Error{ErrorCode::kUnimplemented,
-               "DAEMON_TOO_OLD",
-               "the daemon is older than this client and does not support " + feature +
-                   ", so nothing was changed; upgrade syzygyd",
-               {},
-               std::nullopt};
-}
-
 Attempt<void> require_party(const Context& context) {
   const Settings& s = context.settings;
   if (s.party.empty()) return exit_with(kExitUsage, missing_party_text(s));

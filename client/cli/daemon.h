@@ -18,10 +18,6 @@ inline workflow::Connect connector(const Context& context) {
 // Every target that the daemon lists, in order.
 Result<std::vector<v1::TargetSummary>> known_targets(const Context& context, Client& client, bool with_archived);
 
-// An older daemon ignores the fields that it does not know, and then rejects the request as empty. Replaces that error
-// with advice to upgrade for `feature`, and returns any other unchanged.
-Error explain_old_daemon(Error error, const std::string& feature);
-
 // Fails unless --party is set. Where `regions` is set, the name must also be one of them or of --expect.
 Attempt<void> require_party(const Context& context);
 

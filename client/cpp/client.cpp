@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/reasons.h"
 #include "client/cpp/client_impl.h"
 #include "client/cpp/credentials.h"
@@ -106,7 +107,7 @@ Duration duration_of(const google::protobuf::Duration& d) {
 }
 
 IncarnationId random_incarnation() {
-  std::array<unsigned char, 16> bytes{};
+  std::array<char, 16> bytes{};
   std::size_t have = 0;
   while (have < bytes.size()) {
     const ssize_t n = ::getrandom(bytes.data() + have, bytes.size() - have, 0);
@@ -117,13 +118,7 @@ IncarnationId random_incarnation() {
       std::abort();
     }
   }
-  static constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const unsigned char b : bytes) {
-    text += kDigits[b >> 4];
-    text += kDigits[b & 15];
-  }
-  return IncarnationId(std::move(text));
+  return IncarnationId(in_hex({bytes.data(), bytes.size()}));
 }
 
 v1::RequestId fresh_request() {

@@ -6,7 +6,7 @@
 // RetryInfo), and only UNAVAILABLE is retried. Thread-safe. Use one per process: streams are cheaper than connections.
 //
 // The client's own errors: kUnavailable DAEMON_UNREACHABLE (names each endpoint and why it failed), kCancelled STOPPED,
-// and TLS_MISMATCH, TLS_REFUSED and NOT_SYZYGY, which are returned at once because waiting cannot fix them.
+// and TLS_MISMATCH, TLS_REFUSED, NOT_SYZYGY and DAEMON_TOO_OLD, which are returned at once: waiting cannot fix them.
 #pragma once
 
 #include <functional>
@@ -93,7 +93,7 @@ class Client {
   Result<v1::BarrierResponse> sever_barrier(const v1::SeverBarrierRequest& request, const Bound& bound);
   Result<v1::ListBarriersResponse> list_barriers(const v1::ListBarriersRequest& request, const Bound& bound);
 
-  // A daemon that is too old for these returns kUnimplemented.
+  // Backfills, holds and tenants, which the daemon only displays.
   Result<v1::ReportActivityResponse> report_activity(const v1::ReportActivityRequest& request, const Bound& bound);
   Result<v1::ListActivityResponse> list_activity(const v1::ListActivityRequest& request, const Bound& bound);
 

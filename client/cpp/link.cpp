@@ -156,12 +156,6 @@ void Link::answered(const DaemonLine& line) {
   answered_by_ = options_.endpoints[line.endpoint].text();
 }
 
-void Link::answered(const DaemonLine& line, std::string_view version) {
-  answered(line);
-  const std::lock_guard lock(mutex_);
-  version_ = version;
-}
-
 void Link::lost(const DaemonLine& line, const Failed& why, Duration waited) {
   const std::lock_guard lock(mutex_);
   Trouble& trouble = troubles_[line.endpoint];
@@ -243,11 +237,6 @@ Error Link::unreachable(Duration tried) const {
 std::string Link::answered_by() const {
   const std::lock_guard lock(mutex_);
   return answered_by_;
-}
-
-std::string Link::daemon_version() const {
-  const std::lock_guard lock(mutex_);
-  return version_.empty() ? "0.1.0 or older" : ascii_excerpt(version_, 40);
 }
 
 }  // namespace syzygy

@@ -64,7 +64,6 @@ class Link {
 
   // Call one of these when an attempt ends. After lost(), line() returns another endpoint or a new connection.
   void answered(const DaemonLine& line);
-  void answered(const DaemonLine& line, std::string_view version);
   void lost(const DaemonLine& line, const Failed& why, Duration waited);
   // Call after UNAUTHENTICATED. True if the token file has changed.
   bool refresh_token();
@@ -79,8 +78,6 @@ class Link {
 
   [[nodiscard]] bool ever_answered() const { return ever_answered_.load(std::memory_order_acquire); }
   [[nodiscard]] std::string answered_by() const;
-  // The version of the daemon that answered last, for messages. 0.1.0 does not report one.
-  [[nodiscard]] std::string daemon_version() const;
   [[nodiscard]] const ClientOptions& options() const { return options_; }
   [[nodiscard]] std::string endpoint_text(const DaemonLine& line) const {
     return options_.endpoints[line.endpoint].text();
@@ -105,7 +102,6 @@ class Link {
   std::vector<std::shared_ptr<const DaemonLine>> lines_;  // by endpoint; null: none open
   std::vector<Trouble> troubles_;                         // by endpoint
   std::string answered_by_;
-  std::string version_;  // as reported; empty if it was not
   grpc::CompletionQueue queue_;
   std::atomic<std::uint64_t> handed_over_{0};
   std::thread thread_;  // takes from queue_ until it is shut down and empty
@@ -210,7 +206,9 @@ std::shared_ptr<Flight<Response>> start_flight(Link& link, const Request& reques
 template <class Response>
 std::expected<Response, Failed> land(Link& link, Flight<Response>& flight) {
   if (flight.status().ok()) {
-    link.answered(flight.line(), flight.version());
+    link.answered(flight.line());
+    if (is_unsupported(flight.version()))
+      return std::unexpected(unsupported_daemon(flight.version(), link.endpoint_text(flight.line())));
     return std::move(flight.response);
   }
   Failed why = failed(flight.status(), link.endpoint_text(flight.line()));

@@ -1,5 +1,6 @@
 #include "client/cpp/rpc_error.h"
 
+#include <charconv>
 #include <utility>
 
 #include "base/name.h"
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::string_view kErrorInfo = "/google.rpc.ErrorInfo";
 constexpr std::string_view kRetryInfo = "/google.rpc.RetryInfo";
+constexpr int kOldestMinorVersion = 8;  // of major version 0
 
 ErrorCode code_of(grpc::StatusCode code) {
   switch (code) {
@@ -120,6 +122,23 @@ Failed failed(const grpc::Status& status, const std::string& endpoint) {
       out.error.reason = "RPC_FAILED";
       out.error.message = endpoint + ": " + (said.empty() ? "the call failed" : said);
   }
+  out.error.metadata.emplace("endpoint", endpoint);
+  return out;
+}
+
+bool is_unsupported(std::string_view version) {
+  if (!version.starts_with("0.")) return false;
+  int minor = kOldestMinorVersion;
+  std::from_chars(version.data() + 2, version.data() + version.size(), minor);
+  return minor < kOldestMinorVersion;
+}
+
+Failed unsupported_daemon(std::string_view version, const std::string& endpoint) {
+  Failed out;
+  out.error.code = ErrorCode::kUnimplemented;
+  out.error.reason = "DAEMON_TOO_OLD";
+  out.error.message = endpoint + " runs syzygyd " + ascii_excerpt(version, 40) + ", but this client needs 0." +
+                      std::to_string(kOldestMinorVersion) + ".0 or later. Upgrade syzygyd, then rerun this command.";
   out.error.metadata.emplace("endpoint", endpoint);
   return out;
 }

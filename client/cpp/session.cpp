@@ -8,7 +8,6 @@
 #include <system_error>
 #include <utility>
 #include "base/reasons.h"
-#include "client/cpp/notice.h"
 #include "client/cpp/session_impl.h"
 
 namespace syzygy {
@@ -30,17 +29,6 @@ google::protobuf::Duration proto_of(Duration d) {
 // False if the database was dropped and recreated while this process waited.
 bool same_database(const Pending& a, const Pending& b) {
   return !a.binding || !b.binding || a.binding->minted_id() == b.binding->minted_id();
-}
-
-// True if the daemon ignored the vote, and tells this process to wait for the others.
-bool knows_no_votes(const v1::JoinResponse& response, const IncarnationId& own) {
-  const v1::Round* round = find_round(response.target(), RoundId(response.round_id()));
-  if (response.verdict() != v1::VERDICT_WAIT || round == nullptr || round->state() != v1::ROUND_STATE_GATHERING)
-    return false;
-  const bool complete = round->present() >= round->quorum().parties() && round->missing().empty();
-  return !complete && std::ranges::none_of(round->members(), [&](const v1::Member& member) {
-    return member.incarnation() == own.value && member.has_vote_until();
-  });
 }
 
 bool is_gathering(const v1::Target* view, const RoundId& round) {
@@ -318,21 +306,9 @@ std::optional<Happening> Session::Impl::joined(const v1::JoinResponse& response,
   joined_at_ = BootClock::now();
 
   const View present = view();
-  if (options_.vote_for.count() > 0 && knows_no_votes(response, self_.incarnation)) {
-    say_goodbye("the daemon does not support votes");
-    return Refused{Error{ErrorCode::kUnimplemented,
-                         "VOTES_UNKNOWN",
-                         "The daemon (syzygyd " + link().daemon_version() +
-                             ") is older than this syzygy and does not support votes, so this party has left the "
-                             "round. Upgrade syzygyd, or run all regions together without --vote.",
-                         {},
-                         std::nullopt}};
-  }
   switch (response.verdict()) {
     case v1::VERDICT_DONE:
-      // The round itself shows who has voted and who is missing.
-      if (const std::string notice = without_vote_count(response.notice()); !notice.empty())
-        queue_.emplace_back(Notice{notice});
+      if (!response.notice().empty()) queue_.emplace_back(Notice{response.notice()});
       queue_.emplace_back(finish(Ending::kVoted, present, round, {}));
       return std::nullopt;
     case v1::VERDICT_WAIT:

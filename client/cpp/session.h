@@ -243,9 +243,9 @@ class Session {
   Result<v1::ConfirmResponse> confirm(const Claimed& claimed, BootTime until);
 
   // Asks the release gate before a step that is not pre-deploy, while holding no lock in the target. Start the step
-  // only after PROCEED, which is also the answer of an older daemon. After STOP the run is over: if the round is
-  // SUPERSEDED, continue with next(), which joins with the remaining steps; otherwise end the run with report() or
-  // leave() first.
+  // only after PROCEED. After STOP the run is over: if the round is SUPERSEDED, continue with next(), which joins with
+  // the remaining steps; otherwise end the run with report() or leave() first. After an error, do not start the step:
+  // ask again if may_heal(), and otherwise end the run.
   Result<v1::BeginStepResponse> begin_step(const StepStart& step, BootTime until);
 
   // Reports progress. Never blocks; a newer report replaces one that has not been sent.

@@ -22,8 +22,8 @@ Error not_delivered(const Error& why) {
   return error;
 }
 
-// An older daemon does not know the call, and decides once per round. But the first release refuses it exactly as does
-// a proxy whose daemon is down, so that answer counts only if it is repeated after a daemon has responded.
+// A proxy whose daemon is down answers as if the call did not exist. That is an outage, which the applier waits out.
+// The refusal is final only if it is repeated after a daemon has responded.
 Result<v1::BeginStepResponse> ask_to_begin(Client& client, const v1::BeginStepRequest& request, const Bound& bound) {
   auto answer = client.begin_step(request, bound);
   if (!answer && answer.error().reason == reasons::kNotSyzygy) {
@@ -35,10 +35,7 @@ Result<v1::BeginStepResponse> ask_to_begin(Client& client, const v1::BeginStepRe
     }
     answer = client.begin_step(request, bound);
   }
-  if (answer || answer.error().code != ErrorCode::kUnimplemented) return answer;
-  v1::BeginStepResponse allowed;
-  allowed.set_verdict(v1::VERDICT_PROCEED);
-  return allowed;
+  return answer;
 }
 
 }  // namespace

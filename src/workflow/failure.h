@@ -53,7 +53,7 @@ Attempt<T> from_replay(const Context& context, Result<T> result) {
   return to_attempt(std::move(result), [&](const Error& error) { return replay_failure(context, error); });
 }
 
-// For the commands whose released JSON output has only the message of this error.
+// For the commands whose JSON output has only the message of this error.
 template <class T>
 Result<T> without_reason(Result<T> result) {
   if (!result) result.error() = plain_error(std::move(result.error().message));

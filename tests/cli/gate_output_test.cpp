@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "client/cli/context.h"
-#include "client/cli/daemon.h"
 #include "client/cli/output/gate_report.h"
 #include "workflow/text/daemon_text.h"
 #include "workflow/text/messages.h"
@@ -48,10 +47,11 @@ TEST(RegionTable, HasARowPerRegion) {
                                    "us      v1       ended  v1: 0 running, 1 silent  0003: v1 may still be running"));
 }
 
-TEST(RegionTable, UsesTheInstancesOfAnOlderDaemonAndEscapesNames) {
+TEST(RegionTable, EscapesNames) {
   v1::Target view;
-  *view.add_running() = running_in("eu", "v1", 1, 0);
-  *view.add_running() = running_in("eu", "v2\x1b[2J", 3, 0);
+  v1::Region& region = add_voter(view, "eu", "v1");
+  *region.add_running() = running_in("eu", "v1", 1, 0);
+  *region.add_running() = running_in("eu", "v2\x1b[2J", 3, 0);
   const auto rows = region_table(view);
   ASSERT_EQ(rows.size(), 2U);
   EXPECT_THAT(rows[1], testing::HasSubstr("v1: 1 running; v2\\x1b[2J: 3 running"));
@@ -76,13 +76,7 @@ TEST(GateNotes, AnOverrideShowsWhatItCoversAndWhenItEnds) {
 
 TEST(EmptyVote, SaysWhetherItWasRecorded) {
   v1::Target view;
-  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").warning, "") << "an older daemon, without an earlier vote";
-  v1::Round& round = *view.add_rounds();
-  round.set_state(v1::ROUND_STATE_GATHERING);
-  v1::Member& member = *round.add_members();
-  member.set_party("eu");
-  member.set_absent(true);
-  EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v1").warning, testing::HasSubstr("Upgrade syzygyd"));
+  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").summary, "");
   add_voter(view, "eu", "v1");
   EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").summary, "; voted for release v1");
   EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v2").summary, testing::HasSubstr("replaced"));
@@ -106,9 +100,9 @@ TEST(SuggestedCommand, IsBuiltFromItsArguments) {
   EXPECT_EQ(complete_command(next, mine),
             "syzygy resolve --target 'a --daemon b' --database sqlite:///o.db --reason \"...\" --token-file token");
   next.clear_arguments();
-  next.set_command("syzygy presence --target orders");
-  const std::string completed = complete_command(next, mine);
-  EXPECT_EQ(completed, "syzygy presence --target orders --token-file token");
+  next.set_command("python manage.py syzygyresolve");
+  EXPECT_EQ(complete_command(next, mine), next.command());
+  const std::string completed = "syzygy presence --target orders --token-file token";
   EXPECT_EQ(complete_daemon_text(mine, completed), completed);
 }
 
@@ -127,15 +121,6 @@ TEST(SuggestedCommand, ApplyingADeferredStepUsesTheWaitingRoundsQuorum) {
       complete_daemon_text(config_to_apply(mine, view, "0003"), "run syzygy migrate --post-deploy --to 0003; then"),
       "run syzygy migrate --post-deploy --to 0003 --target orders --region eu --quorum 3 --release v43; then");
   EXPECT_EQ(config_to_apply(mine, view, "0002").quorum.value_or(0), 1U);
-}
-
-TEST(OldDaemon, OnlyAnEmptyRequestMeansThatItIsTooOld) {
-  Error error;
-  error.reason = "FIELD_MISSING";
-  error.metadata["field"] = "mode";
-  EXPECT_EQ(explain_old_daemon(error, "presence compatible").reason, "DAEMON_TOO_OLD");
-  error.metadata["field"] = "reason";
-  EXPECT_EQ(explain_old_daemon(error, "presence compatible").reason, "FIELD_MISSING");
 }
 
 }  // namespace

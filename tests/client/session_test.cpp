@@ -152,10 +152,13 @@ TEST_F(SessionTest, TheWholeWay) {
   EXPECT_TRUE(daemon.leaves.empty());
 }
 
-TEST_F(SessionTest, AnOlderDaemonAllowsEveryStepButAProxyWithoutADaemonDoesNot) {
+TEST_F(SessionTest, ARefusedBeginStepIsFinalButAProxyWithoutADaemonIsAnOutage) {
   Session session(client_of(quick_client({daemon.endpoint()})), options());
   run(session, true);
-  EXPECT_EQ(session.begin_step({}, in_time()).value().verdict(), v1::VERDICT_PROCEED);
+  const auto refused = session.begin_step({}, in_time());  // the scripted daemon does not implement the call
+  ASSERT_FALSE(refused);
+  EXPECT_FALSE(may_heal(refused.error()));
+  EXPECT_NE(refused.error().message.find("upgrade syzygyd"), std::string::npos);
   daemon.on_get = [](auto&, const auto&, auto&) { return grpc::Status(grpc::StatusCode::UNIMPLEMENTED, ""); };
   const auto unanswered = session.begin_step({}, in_time());
   ASSERT_FALSE(unanswered);
@@ -447,13 +450,30 @@ TEST_F(SessionTest, TheFirstEndpointIsDeaf) {
   EXPECT_EQ(count<ContactLost>(), 0u) << "one of several was enough";
 }
 
-TEST_F(SessionTest, ASilentEndpointCostsOneAttempt) {
+TEST_F(SessionTest, FailsOverFromAPortThatSaysNothing) {
   const DeafPort silent;
   silent.listen();
   auto client = quick_client({silent.endpoint(), daemon.endpoint()});
   client.attempt_timeout = milliseconds(200);
   Session session(client_of(client), options());
   await<Changed>(session);
+  EXPECT_GE(daemon.count(daemon.joins), 1u);
+}
+
+TEST_F(SessionTest, ASilentEndpointCostsOneAttempt) {
+  ScriptedDaemon silent;
+  silent.on_join = [](grpc::ServerContext& context, const auto&, auto&) {
+    while (!context.IsCancelled()) std::this_thread::sleep_for(milliseconds(5));
+    return grpc::Status::CANCELLED;
+  };
+  auto client = quick_client({silent.endpoint(), daemon.endpoint()});
+  client.attempt_timeout = milliseconds(1'000) * slowness();  // only the silent endpoint may miss it
+  Session session(client_of(client), options());
+  run(session, true);
+  ASSERT_TRUE(session.report(success(), in_time()));
+  EXPECT_EQ(silent.count(silent.authorizations), 1u) << "of all calls";
+  EXPECT_EQ(daemon.count(daemon.joins), 1u);
+  EXPECT_EQ(count<ContactLost>(), 0u);
 }
 
 TEST_F(SessionTest, FailsOverToAnotherDaemon) {
@@ -1104,7 +1124,6 @@ TEST_F(SessionTest, AVoteThatNobodyNeedsToStayForEndsTheSessionWithoutALeave) {
     daemon.enrol(request, "r1", target);
     response.set_verdict(v1::VERDICT_DONE);
     response.set_round_id("r1");
-    response.set_notice("voted: 1 of 2 are here (eu)");
     *response.mutable_target() = target;
     return grpc::Status::OK;
   };
@@ -1115,23 +1134,31 @@ TEST_F(SessionTest, AVoteThatNobodyNeedsToStayForEndsTheSessionWithoutALeave) {
   const auto finished = await<Finished>(session);
   EXPECT_EQ(finished.ending, Ending::kVoted);
   EXPECT_EQ(finished.round->id(), "r1");
-  EXPECT_EQ(count<Notice>(), 0u) << "the round says it";
   session.close();
   EXPECT_EQ(daemon.joins[0].vote_for().seconds(), 604'800);
   EXPECT_EQ(daemon.joins[0].hold().seconds(), 7'200);
   EXPECT_TRUE(daemon.leaves.empty());
 }
 
-TEST_F(SessionTest, ADaemonThatKnowsNoVotesIsLeftAndNamed) {
-  auto mine = options();
-  mine.vote_for = std::chrono::hours{168};
-  Session session(client_of(quick_client({daemon.endpoint()})), mine);
-  EXPECT_EQ(await<Refused>(session).error.reason, "VOTES_UNKNOWN");
-  session.close();
-  EXPECT_EQ(daemon.leaves.size(), 1u);
+TEST_F(SessionTest, AnUnsupportedDaemonIsRefusedWhateverItAnswers) {
+  for (const std::string version : {"0.2.0", "0.7.0", "0.8.0", "0.10.0", "1.0.0"}) {
+    daemon.on_join = [version](grpc::ServerContext& context, const auto&, v1::JoinResponse& response) {
+      context.AddInitialMetadata("syzygy-version", version);
+      response.set_verdict(v1::VERDICT_APPLIED);
+      return grpc::Status::OK;
+    };
+    Session session(client_of(quick_client({daemon.endpoint()})), options());
+    if (version != "0.2.0" && version != "0.7.0") {
+      EXPECT_EQ(await<Finished>(session).ending, Ending::kAlreadyApplied) << version;
+      continue;
+    }
+    const Error error = await<Refused>(session).error;
+    EXPECT_EQ(error.reason, "DAEMON_TOO_OLD");
+    EXPECT_NE(error.message.find("runs syzygyd " + version + ", but this client needs 0.8.0"), std::string::npos);
+  }
 }
 
-TEST_F(SessionTest, WhoseVoteCompletesTheQuorumStaysAlsoWithAnOldDaemon) {
+TEST_F(SessionTest, WhoseVoteCompletesTheQuorumStays) {
   auto mine = options();
   mine.vote_for = std::chrono::hours{168};
   mine.quorum.emplace().set_parties(1);

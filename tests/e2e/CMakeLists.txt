@@ -59,9 +59,6 @@ e2e_command(compare -m tests.compare.run)
 
 set_property(TEST e2e_cli_portable APPEND PROPERTY ENVIRONMENT SYZYGY_PORTABLE=$<TARGET_FILE:syzygy-portable>)
 set_property(TEST e2e_tooling_install APPEND PROPERTY ENVIRONMENT BUILD=${CMAKE_BINARY_DIR} CXX=${CMAKE_CXX_COMPILER} CC=${CMAKE_C_COMPILER})
-if(SYZYGY_ONCE)  # tests/package builds it only then
-  set_property(TEST e2e_gate_releases APPEND PROPERTY ENVIRONMENT OLDER=$<TARGET_FILE:older>)
-endif()
 
 # e2e_daemon_disk_full mounts a small disk, which not every container may.
 syzygy_label(long e2e_daemon_restart_every_moment e2e_daemon_hostile_long e2e_daemon_disk_full)

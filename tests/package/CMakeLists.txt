@@ -1,11 +1,8 @@
-# Today's programs beside those of a released version, whose API is in VERSION.desc (protoc --include_imports --descriptor_set_out).
+# The tests of the packages that need no package to be built.
 if(NOT SYZYGY_ONCE)
   return()
 endif()
-add_executable(older older.cpp)
-target_link_libraries(older PRIVATE syzygy_options syzygy_proto)
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
-e2e_python(e2e_versions tests.package.test_versions OLDER=$<TARGET_FILE:older>)
 e2e_python(e2e_licences tests.package.test_licences BUILD=${CMAKE_BINARY_DIR})
 add_test(NAME unpublished_names WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND ${Python3_EXECUTABLE} -B -m unittest tests.package.test_unpublished_names)
 add_test(NAME manual_blocks WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} COMMAND ${Python3_EXECUTABLE} -B -m unittest tests.package.test_manual_blocks)

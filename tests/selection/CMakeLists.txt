@@ -1,9 +1,6 @@
 # Gives the tests of all other directories the label `core` (core.cmake) and their cost (costs.txt). CTest runs the generated script after it has
 # read those directories, because only then does it know the cases of the GoogleTest programs.
 add_dependencies(core_test_programs syzygy syzygyd)
-if(TARGET older)
-  add_dependencies(core_test_programs older)  # for e2e_gate_releases
-endif()
 
 set(script "")
 foreach(name IN LISTS core_tests)

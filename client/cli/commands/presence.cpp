@@ -93,15 +93,12 @@ v1::SetGateRequest signed_for(const Settings& s, const std::string& target, v1::
   return request;
 }
 
-// `feature` names the request if older daemons do not support it.
-Exit set_gate(const Context& context, v1::SetGateRequest request, const std::string& feature = {}) {
+Exit set_gate(const Context& context, v1::SetGateRequest request) {
   const Settings& s = context.settings;
   SYZYGY_TRY(require_reason(s, request.confirm_gone().empty() ? "incident 4711" : "the node was deleted"));
   const auto client = SYZYGY_TRY(open_client(context));
   const auto answer = client->set_gate(signed_for(s, s.target, std::move(request)), context.call_bound());
-  if (!answer)
-    return daemon_failure(context.settings,
-                          feature.empty() ? answer.error() : explain_old_daemon(answer.error(), feature));
+  if (!answer) return daemon_failure(s, answer.error());
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
   if (s.output == "json") {
     fmt::print("{}\n", to_json(answer->target()));
@@ -135,7 +132,6 @@ Exit resume_after_store_loss(const Context& context) {
 }
 
 Exit change_gate(const Context& context, const PresenceArgs& args) {
-  // One action per request, because an older daemon would silently skip one that it does not know.
   const std::array<bool, 7> actions{args.open_gate,
                                     args.close_gate,
                                     args.pause,
@@ -161,7 +157,7 @@ Exit change_gate(const Context& context, const PresenceArgs& args) {
   if (args.gate_mode == "enforce") request.set_mode(v1::GATE_MODE_ENFORCE);
   if (args.gate_mode == "warn") request.set_mode(v1::GATE_MODE_WARN);
   if (args.gate_mode == "off") request.set_mode(v1::GATE_MODE_OFF);
-  return set_gate(context, std::move(request), "this action of presence gate");
+  return set_gate(context, std::move(request));
 }
 
 Exit declare_compatible(const Context& context, const PresenceArgs& args) {
@@ -172,12 +168,12 @@ Exit declare_compatible(const Context& context, const PresenceArgs& args) {
   v1::SetGateRequest request;
   if (args.applied) {
     request.set_compatible_with_applied(args.who);
-    return set_gate(context, std::move(request), "presence compatible --applied");
+    return set_gate(context, std::move(request));
   }
   request.set_compatible(args.who);
   request.set_compatible_always(args.always);
   request.set_compatible_end(args.end);
-  return set_gate(context, std::move(request), "presence compatible");
+  return set_gate(context, std::move(request));
 }
 
 }  // namespace
@@ -194,7 +190,7 @@ Exit run_command(const Context& context, const PresenceArgs& args) {
     }
     request.set_confirm_gone(args.who);
     request.set_confirm_unreported(args.unreported);
-    if (args.unreported) return set_gate(context, std::move(request), "presence confirm-gone --unreported");
+    if (args.unreported) return set_gate(context, std::move(request));
   } else if (s.subcommand == "forget") {
     request.set_forget(args.who);
   } else if (s.subcommand == "exempt") {

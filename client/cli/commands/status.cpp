@@ -58,7 +58,6 @@ Result<std::vector<v1::TargetActivity>> reported_activity(const Context& context
   std::vector<v1::TargetActivity> targets;
   for (;;) {
     const auto page = client.list_activity(request, bound);
-    if (!page && page.error().code == ErrorCode::kUnimplemented) return targets;  // an older daemon
     if (!page) return std::unexpected(page.error());
     targets.insert(targets.end(), page->targets().begin(), page->targets().end());
     if (page->next_page_token().empty()) return targets;
@@ -156,7 +155,6 @@ Result<v1::ListBarriersResponse> barriers(const Context& context, Client& client
   v1::ListBarriersResponse everything;
   for (;;) {
     const auto page = client.list_barriers(request, context.call_bound());
-    if (!page && page.error().code == ErrorCode::kUnimplemented) return everything;  // a daemon of 0.1.0
     if (!page) return std::unexpected(page.error());
     everything.mutable_barriers()->MergeFrom(page->barriers());
     if (page->next_page_token().empty()) return everything;

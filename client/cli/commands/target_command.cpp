@@ -42,11 +42,7 @@ Exit send(const Context& context, v1::SetTargetRequest request) {
   request.set_actor(actor_of(context.settings));
   request.set_reason(context.settings.reason);
   const auto answer = client->set_target(request, context.call_bound());
-  if (!answer) {
-    const bool archives = request.archive() || request.unarchive();
-    return daemon_failure(context.settings,
-                          archives ? explain_old_daemon(answer.error(), "target archive") : answer.error());
-  }
+  if (!answer) return daemon_failure(context.settings, answer.error());
   if (!answer->notice().empty()) context.reporter.info(answer->notice());
   if (const std::string warning = excuse_warning(answer->target(), request.excuse().party()); !warning.empty()) {
     context.reporter.warn(escape_controls(warning) +

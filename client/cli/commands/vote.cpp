@@ -6,7 +6,6 @@
 #include "client/cli/daemon.h"
 #include "client/cli/output/json.h"
 #include "client/cpp/next_move.h"
-#include "client/cpp/notice.h"
 #include "workflow/text/messages.h"
 
 namespace syzygy::cli {
@@ -36,8 +35,7 @@ Exit run_command(const Context& context, const VoteArgs& args) {
     return kExitOk;
   }
   const v1::Round* round = find_round(answer.target(), RoundId{answer.round_id()});
-  // Older daemons send a count of the votes, which is printed below from the round itself.
-  if (const std::string notice = without_vote_count(answer.notice()); !notice.empty()) context.reporter.info(notice);
+  if (!answer.notice().empty()) context.reporter.info(answer.notice());
   fmt::print("{}{}\n", args.withdraw ? "withdrew the vote of " + escape_controls(s.party) : "voted",
              round == nullptr ? "" : ", " + workflow::votes_text(*round));
   return kExitOk;

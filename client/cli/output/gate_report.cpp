@@ -18,17 +18,6 @@ constexpr int kWaiverNamesMax = 5;  // per list; JSON output has all of them
 
 using RegionRow = std::array<std::string, kRegionColumns>;
 
-// An older daemon sends only the running instances.
-std::vector<v1::Region> regions_in(const v1::Target& target) {
-  std::vector<v1::Region> regions(target.regions().begin(), target.regions().end());
-  if (!regions.empty()) return regions;
-  for (const v1::Running& running : target.running()) {
-    if (regions.empty() || regions.back().party() != running.party()) regions.emplace_back().set_party(running.party());
-    *regions.back().add_running() = running;
-  }
-  return regions;
-}
-
 std::string release_cell(const v1::Region& region) {
   std::string cell = region.runs().empty() ? region.release() : region.runs();
   std::vector<std::string> remarks;
@@ -79,7 +68,7 @@ std::string override_note(const v1::Waiver& waiver) {
 
 std::vector<std::string> region_table(const v1::Target& target) {
   std::vector<RegionRow> rows;
-  for (const v1::Region& region : regions_in(target)) {
+  for (const v1::Region& region : target.regions()) {
     const std::string blocks = region.blocks_step().empty() ? "" : region.blocks_step() + ": " + region.blocks();
     rows.push_back(RegionRow{region.party(), release_cell(region), vote_cell(region, target.now()),
                              instances_cell(region), blocks});

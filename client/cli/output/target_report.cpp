@@ -42,7 +42,7 @@ std::string deadline_text(const v1::Target& target) {
   return "The first vote expires at " + at + ", unless it is renewed.";
 }
 
-// One sentence, and the others as a list. A released daemon sends only the text.
+// One sentence, and the others as a list. A cause without a headline has only its text.
 std::string cause_lines(const v1::Target& target) {
   const v1::Cause& cause = target.cause();
   std::string out;
@@ -67,8 +67,7 @@ CommandLines command_lines(const v1::Cause& cause, const workflow::CommandComple
   const bool recommends = std::ranges::any_of(cause.next(), &v1::NextCommand::recommended);
   CommandLines lines;
   for (const v1::NextCommand& next : cause.next()) {
-    // A released daemon does not say which of its commands are alternatives.
-    const bool is_next = recommends ? next.recommended() : lines.next_step.empty() || cause.headline().empty();
+    const bool is_next = recommends ? next.recommended() : lines.next_step.empty();
     std::string& out = is_next ? lines.next_step : lines.others;
     if (out.empty()) out = is_next ? "  Next step\n" : "  Other commands\n";
     out += "    " + escape_controls(next.does()) + ": " + complete(next) + "\n";

@@ -2,7 +2,7 @@
 //
 // Best effort: no call blocks or fails, so call as often as is convenient. A thread of its own sends the newest values
 // at a limited rate, and repeats them while the work is in progress. Without --target it does nothing. With
-// no daemon, or one that is too old, the reports are lost. Thread-safe.
+// no daemon, the reports are lost. Thread-safe.
 #pragma once
 
 #include <memory>

@@ -41,10 +41,10 @@ std::string store_trouble_text(const Error& error) {
   if (error.code == ErrorCode::kResourceExhausted) {
     return start + "the store does not accept writes (" + escape_controls(error.message) + ")";
   }
-  // The full message explains how to retry, which this client does itself. Older daemons send no summary.
+  // The full message explains how to retry, which this client does itself.
   const auto summary = error.metadata.find("summary");
   if (summary != error.metadata.end()) return start + escape_controls(summary->second);
-  return start + error.message.substr(0, error.message.rfind(", so it is not known"));
+  return start + error.message;
 }
 
 void warn_of_store_trouble(Reporter& reporter, const Error& error) {

@@ -131,7 +131,7 @@ v1::Snapshot snapshot_of(const history::Snapshot& snapshot, const std::vector<St
     auto& step = *out.add_recent();
     step.set_id(was.id.value);
     step.set_direction(was.direction == Direction::kUp ? v1::DIRECTION_UP : v1::DIRECTION_DOWN);
-    // The stage is unused here, and a 0.1.0 daemon rejects a join that contains an unknown stage.
+    // The daemon does not use the stage of a recent step.
     step.set_stage(was.stage == Stage::kPreDeploy ? v1::STAGE_PRE_DEPLOY : v1::STAGE_POST_DEPLOY);
     step.set_content(was.content);
     step.set_atomic(true);

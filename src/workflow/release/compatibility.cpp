@@ -72,9 +72,8 @@ std::string advice_for_lacking(const Config& config, const v1::Compatibility& an
   const std::string file = escape_controls(std::string(repeatable_file(StepId{answer.step()})));
   std::string advice = file.empty() ? ". Deploy a release that contains that migration" : advice_for_text(file);
   if (!answer.release().empty()) {
-    advice += file.empty()
-                  ? ". If it does not break this release, declare that: "
-                  : ". If the applied text does not break this release, declare that to a daemon newer than 0.5.0: ";
+    advice += file.empty() ? ". If it does not break this release, declare that: "
+                           : ". If the applied text does not break this release, declare that: ";
     advice += presence_command(config, {"compatible", escape_controls(answer.release()), "--applied"});
   }
   return file.empty() ? advice + advice_to_take_back(config, StepId{answer.step()}) : advice;

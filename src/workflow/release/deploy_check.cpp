@@ -60,14 +60,11 @@ DeployAnswer too_long_to_compare() {
 std::unexpected<Failure> unplanned(const Error& error) { return exit_with(plan_exit_code(error), error.message); }
 
 Attempt<DeployAnswer> refused_by_daemon(const Config& config, const Error& error) {
+  // FORMAT_TOO_OLD comes only from a daemon of 0.8.0.
   if (error.reason == "TARGET_UNKNOWN" || error.reason == "FORMAT_TOO_OLD") {
     return unknown_answer(v1::Compatibility::KIND_UNKNOWN_HISTORY, error_text(config, error));
   }
-  if (error.code != ErrorCode::kUnimplemented) return daemon_failure(config, error);
-  return unknown_answer(
-      v1::Compatibility::KIND_UNKNOWN_HISTORY,
-      "the daemon does not support can-deploy; upgrade syzygyd, or pass --dir and --database to check "
-      "the database directly");
+  return daemon_failure(config, error);
 }
 
 Attempt<DeployAnswer> ask_about_release(const Context& context, Client& client, v1::CheckReleaseRequest request) {

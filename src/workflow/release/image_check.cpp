@@ -63,10 +63,8 @@ Attempt<void> check_image(const Context& context, const WaitOptions& args, const
     answer = ask_about_image(context, *daemon, manifest, false);
   }
   if (answer) return report_image(context, args, answer->compatibility());
-  if (answer.error().code == ErrorCode::kUnimplemented) {
-    const bool format = answer.error().reason == "FORMAT_TOO_OLD";
-    return skip_image_check(args, (format ? answer.error().message : "the daemon is too old") + kCheckDirectly);
-  }
+  if (answer.error().reason == "FORMAT_TOO_OLD")  // only from a daemon of 0.8.0
+    return skip_image_check(args, answer.error().message + kCheckDirectly);
   if (args.fail_on_incompatible) return daemon_failure(context.config, answer.error());
   context.reporter.warn("could not check that this image is compatible with the schema: " + answer.error().message +
                         " (continuing without the check)");

@@ -14,9 +14,7 @@ namespace syzygy::workflow {
 namespace {
 
 constexpr std::size_t kListedChecksumDigits = 16;
-// The daemon keeps the last 256 IDs of Snapshot.standing. Clients up to 0.5.0 look for their texts only there.
-constexpr std::size_t kStandingTextsMax = 192;
-constexpr std::size_t kStandingVersionsMin = 32;
+constexpr std::size_t kIdsAfterText = 32;
 // Besides one for each file. The release of a superseded text that is left out needs a database.
 constexpr std::size_t kSupersededTextsMax = 192;
 
@@ -31,11 +29,12 @@ std::string listed_checksum(const std::string& content) {
 
 bool is_text_id(const std::string& id) { return !repeatable_file(StepId{id}).empty(); }
 
-void keep_among_recent_ids(std::span<const std::string> texts, v1::Snapshot& snapshot) {
+// The daemon keeps the last 256 IDs of Snapshot.standing, and only a text among them tells `can-deploy --release` that
+// the project has repeatable migrations, which it cannot check.
+void keep_among_recent_ids(const std::string& text, v1::Snapshot& snapshot) {
   std::vector<std::string> standing(snapshot.standing().begin(), snapshot.standing().end());
-  std::erase_if(standing, is_text_id);
-  const auto newest = static_cast<std::ptrdiff_t>(std::min(standing.size(), kStandingVersionsMin));
-  standing.insert(standing.end() - newest, texts.begin(), texts.end());
+  std::erase(standing, text);
+  standing.insert(standing.end() - static_cast<std::ptrdiff_t>(std::min(standing.size(), kIdsAfterText)), text);
   snapshot.mutable_standing()->Assign(standing.begin(), standing.end());
 }
 
@@ -99,6 +98,7 @@ void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& 
     if (is_text_id(step.id())) texts.push_back(step.id());
   }
   if (texts.empty()) return;
+  keep_among_recent_ids(texts.back(), snapshot);
   const std::size_t files = texts.size();
   const std::size_t room =
       std::min(files + kSupersededTextsMax, kPlanStepsMax - static_cast<std::size_t>(snapshot.applied().steps_size()));
@@ -109,11 +109,6 @@ void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& 
     step.set_id(id.value);
     step.set_stage(v1::STAGE_PRE_DEPLOY);
   }
-  if (files > kStandingTextsMax) return;
-  const auto oldest_superseded = texts.begin() + static_cast<std::ptrdiff_t>(files);
-  const auto excess = static_cast<std::ptrdiff_t>(texts.size() - std::min(texts.size(), kStandingTextsMax));
-  texts.erase(oldest_superseded, oldest_superseded + excess);
-  keep_among_recent_ids(texts, snapshot);
 }
 
 }  // namespace syzygy::workflow

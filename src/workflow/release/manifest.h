@@ -27,8 +27,8 @@ std::optional<v1::Manifest> manifest_of(const std::vector<migration::Migration>&
                                         const StageHints& hints = {});
 std::optional<v1::AppliedSteps> applied_list_of(const std::vector<migration::AppliedStep>& history);
 
-// Lists superseded texts of repeatable migrations as applied, for the commands that have no database. The daemon keeps
-// few IDs, and can infer only versioned migrations from later ones, so the texts take precedence over old versions.
+// Lists superseded texts of repeatable migrations as applied, for the commands that have no database. They find
+// these through with_complete_ids().
 void list_repeatable_texts(const std::vector<StepId>& superseded, v1::Snapshot& snapshot);
 
 }  // namespace syzygy::workflow

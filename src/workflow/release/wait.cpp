@@ -280,11 +280,10 @@ class StepsWait {
       return exit_with(code, text + ": " + complete_daemon_text(context_.config, round_line(*seen_, *round)));
     }
     if (seen_ && outstanding_.steps.empty()) {
-      return exit_with(
-          kExitNoQuorum,
-          text +
-              ": the daemon does not know which migrations are applied, because no run has reported them or it "
-              "is older than this client. Pass --database to check the database directly");
+      return exit_with(kExitNoQuorum,
+                       text +
+                           ": the daemon does not know which migrations are applied, because no run has reported them. "
+                           "Pass --database to check the database directly");
     }
     if (no_run_seen_ || outstanding_.steps.empty())
       return exit_with(kExitNoQuorum, text + ": no syzygy migrate has run for " + context_.config.target +

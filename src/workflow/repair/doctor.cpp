@@ -184,7 +184,6 @@ class Doctor {
   }
 
   void check_clock(const v1::ListTargetsResponse& answer) {
-    if (!answer.has_now()) return;  // a daemon of 0.1.0
     const auto theirs = std::chrono::system_clock::time_point(std::chrono::seconds(answer.now().seconds()));
     const auto ours = std::chrono::system_clock::now();
     const auto skew = std::chrono::duration_cast<Duration>(theirs > ours ? theirs - ours : ours - theirs);
@@ -204,7 +203,7 @@ class Doctor {
                       answer.frozen_targets()),
           "journalctl -u syzygyd | grep frozen   # on the daemon's host");
     }
-    if (answer.store_format() >= answer.newest_format()) return;
+    if (answer.store_format() >= answer.newest_format()) return;  // lower only with a daemon of 0.8.0
     skipped("store format",
             fmt::format("{} instead of {}, so that older daemons can read the store; some features are unavailable",
                         answer.store_format(), answer.newest_format()),
@@ -235,7 +234,7 @@ class Doctor {
     }
     client_ = *client;
     v1::ListTargetsRequest one;
-    one.set_page_size(1);  // an older daemon makes a round trip to its store for each listed target
+    one.set_page_size(1);
     const auto answer = client_->list_targets(one, context_.within(kProbeMax));
     if (answer) {
       check_clock(*answer);
@@ -324,21 +323,14 @@ class Doctor {
       bad("target " + config_.target,
           "frozen: its record is damaged, violates an invariant or was written by a newer syzygyd",
           "journalctl -u syzygyd   # names the replay file; please report it");
-    if (target_->has_cause()) {
-      if (!target_->frozen() && !is_about_instances(*target_) &&
-          (waits_routinely(*target_) || !check_cause(config_.target, target_->cause()))) {
-        v1::Cause plain = target_->cause();
-        plain.clear_next();
-        good("target " + config_.target, cause_text(plain, command_completer(config_)));
-      }
-      recommend_deployed(*target_);
-      return check_instances(*target_);
+    if (!target_->frozen() && !is_about_instances(*target_) &&
+        (waits_routinely(*target_) || !check_cause(config_.target, target_->cause()))) {
+      v1::Cause plain = target_->cause();
+      plain.clear_next();
+      good("target " + config_.target, cause_text(plain, command_completer(config_)));
     }
-    for (const auto& round : target_->rounds()) {  // a daemon of 0.1.0
-      if (round.state() != v1::ROUND_STATE_INDETERMINATE) continue;
-      bad("round " + round.id(), "it is INDETERMINATE and blocks the target: " + round.outcome().message(),
-          "syzygy resolve --target " + for_shell(config_.target) + connection_flags(config_) + " --reason \"...\"");
-    }
+    recommend_deployed(*target_);
+    check_instances(*target_);
   }
 
   // REQUIRES: the daemon has no binding for the target, or is resynchronising it.

@@ -18,7 +18,7 @@ void TenantLockWaits::note(const Tenant& tenant, const applier::Progress& progre
   if (!tenant.database.empty()) blocker.pid = 0;
   if (!to_round_)
     return to_report_(activity::TenantWait{tenant.name, blocker.session, static_cast<std::uint32_t>(blocker.pid)});
-  // Released daemons have no field for the tenant, but show this description.
+  // A round's progress has no field for the tenant, but the daemon shows this description.
   blocker.session = (blocker.session.empty() ? "a session" : blocker.session) + " in tenant " + tenant.name;
   applier::Progress named = progress;
   named.blocker = std::move(blocker);

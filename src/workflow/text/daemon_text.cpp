@@ -105,28 +105,4 @@ std::string complete_daemon_text(const Config& config, const std::string& messag
   return whole + message.substr(copied);
 }
 
-std::string complete_daemon_command(const Config& config, const std::string& command) {
-  std::string text = command.substr(0, command.find("   #"));
-  const std::string remark = command.substr(text.size());
-  constexpr std::string_view kOpen = " --database URL";
-  if (const std::size_t at = text.find(kOpen); at != std::string::npos && !config.database.empty()) {
-    text.replace(at, kOpen.size(), command_flags(config).database);
-  }
-  static constexpr std::string_view kAsksDaemon[] = {"status", "doctor",  "target", "sever",
-                                                     "leave",  "resolve", "vote",   "presence"};
-  const bool asks = std::ranges::any_of(
-      kAsksDaemon, [&](std::string_view name) { return text.starts_with("syzygy " + std::string(name)); });
-  if (!asks) return text + remark;
-  // Do not repeat flags that the command already has.
-  Config rest = config;
-  if (text.contains("--daemon ")) rest.daemon = Config().daemon;
-  if (text.contains("--server-name ")) rest.server_name.clear();
-  if (text.contains("--token-file ")) rest.token_file.clear();
-  if (text.contains("--ca-file ") || text.contains("--tls ")) {
-    rest.ca_file.clear();
-    rest.tls = false;
-  }
-  return text + daemon_flags(rest) + remark;
-}
-
 }  // namespace syzygy::workflow

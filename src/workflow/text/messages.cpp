@@ -323,7 +323,6 @@ std::string votes_text(const v1::Round& round) {
 }
 
 VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release) {
-  const std::string stale = "the previous vote of " + escape_controls(party);
   for (const v1::Region& region : view.regions()) {
     if (region.party() != party || !region.has_voted_at()) continue;
     const bool is_current = region.vote_until().seconds() > view.now().seconds();
@@ -331,12 +330,6 @@ VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const
       return {};  // it may lack the flag
     if (region.vote_release() != release) return {"; a later vote has replaced this one", ""};
     return {release.empty() ? "; voted" : "; voted for release " + escape_controls(release), ""};
-  }
-  const auto is_own_vote = [&](const v1::Member& member) { return member.party() == party && member.absent(); };
-  for (const v1::Round& round : view.rounds()) {
-    if (round.state() != v1::ROUND_STATE_GATHERING || std::ranges::none_of(round.members(), is_own_vote)) continue;
-    return {"; the vote was not recorded", "this daemon ignores a vote with nothing pending, so " + stale +
-                                               " still counts. Upgrade syzygyd, then rerun this command"};
   }
   return {};
 }

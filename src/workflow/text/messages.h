@@ -23,8 +23,8 @@ std::string event_line(const v1::Event& event, const v1::Target& target);
 // Explains that the store was restored or reset, and until when elections are paused.
 std::string resync_line(const v1::Resync& resync);
 
-// The daemon's explanation of a state and when it ends, followed by one line per suggested command. Empty for a 0.1.0
-// daemon. `complete` adds the connection flags to each command (see suggested_command.h).
+// The daemon's explanation of a state and when it ends, followed by one line per suggested command. `complete` adds
+// the connection flags to each command (see suggested_command.h).
 using CommandCompleter = std::function<std::string(const v1::NextCommand& next)>;
 std::string cause_text(const v1::Cause& cause, const CommandCompleter& complete);
 

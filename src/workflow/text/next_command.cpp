@@ -1,13 +1,12 @@
 #include "workflow/text/next_command.h"
 
 #include "base/name.h"
-#include "workflow/text/daemon_text.h"
 
 namespace syzygy::workflow {
 
 std::string complete_command(const v1::NextCommand& next, const Config& config) {
   const auto& words = next.arguments();
-  if (words.empty()) return complete_daemon_command(config, escape_controls(next.command()));
+  if (words.empty()) return escape_controls(next.command());
   std::string text = "syzygy";
   for (int i = 0; i < words.size(); ++i) {
     if (words[i] == "--database" && i + 1 < words.size() && words[i + 1] == "URL" && !config.database.empty()) {

@@ -8,7 +8,7 @@
 
 namespace syzygy::workflow {
 
-// Completes a command that the daemon suggests. It is built from the arguments; an older daemon sends only the text.
+// Completes a command that the daemon suggests. One without arguments runs another program, and stays as it is.
 std::string complete_command(const v1::NextCommand& next, const Config& config);
 inline auto command_completer(const Config& config) {
   return [&config](const v1::NextCommand& next) { return complete_command(next, config); };

@@ -1,6 +1,6 @@
 """The release gate with overlapping releases, rollbacks and operators, with real processes and SQLite databases.
 
-Run by ctest (e2e_gate_releases) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries. $OLDER, if set, plays a daemon of 0.1.0.
+Run by ctest (e2e_gate_releases) through in_venv.py. $SYZYGYD and $SYZYGY name the binaries.
 """
 
 import contextlib
@@ -15,7 +15,7 @@ import unittest
 import urllib.error
 
 from ..support.daemon import Daemon, post_json
-from ..support.processes import SLOWNESS, Process, ScratchDirectory, wait_until
+from ..support.processes import SLOWNESS, ScratchDirectory, wait_until
 from ..support.site import Site, nobody, syzygy
 
 PARCELS = "CREATE TABLE parcels (id int, fax text, telex text);"
@@ -530,25 +530,6 @@ class ReleasedVersions(GateTest):
         self.assertEqual(post_json(f"{self.daemon.url}/v1/targets/{app.target}/join", join)["verdict"], "VERDICT_DONE")
         self.exits(0, app.vote("eu", "v3", quorum=2))
         self.has_columns("telex")
-
-    @unittest.skipUnless(os.path.exists(os.environ.get("OLDER", "")), "needs $OLDER")
-    def test_with_the_api_of_the_first_release(self):
-        app = self.app
-        descriptors = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "package", "0.1.0.desc")
-        port = app.site.path("older.port")
-        older = Process([os.environ["OLDER"], descriptors, self.daemon.grpc, port], app.site.path("older.log"))
-        self.addCleanup(older.stop, signal.SIGKILL)
-        wait_until("the older daemon serves", lambda: os.path.exists(port))
-        current = app.site.start(*app.migrate_command("eu", "v2", "--post-deploy", quorum=2), name="current")
-        with open(port, encoding="utf-8") as file:
-            app.connection = ["--daemon", f"127.0.0.1:{file.read().strip()}"]
-        self.exits(0, syzygy(*app.migrate_command("us", "v2", "--post-deploy", quorum=2)))
-        self.assertEqual(current.wait(), 0, current.output())
-        self.has_columns("telex")
-
-        self.exits(0, app.wait("v2", "--release", "v2", "--database", app.site.database))
-        self.assertIn("upgrade syzygyd", self.exits(86, app.run("can-deploy", "--release", "v2")).out)
-        self.assertIn("upgrade syzygyd", self.exits(2, syzygy("target", "archive", app.target, *app.connection)).err)
 
 
 if __name__ == "__main__":
