@@ -1,4 +1,4 @@
-"""Syzygy, golang-migrate and dbmate at a distance from the database, while the application is next to it."""
+"""Syzygy and its peers at a distance from the database, while the application is next to it."""
 
 import json
 import subprocess
@@ -22,6 +22,11 @@ SMALL_MIGRATIONS = 20
 SYZYGY, SYZYGY_LOCAL = "**Syzygy**", "Syzygy, next to the database"
 PEERS = ("golang-migrate", "dbmate")
 WAIT, MANY, NOTHING = "longest application wait, 10 ADD COLUMNs in a file", f"{SMALL_MIGRATIONS} small migrations", "nothing to do"
+
+COMMON_ROUND_TRIP_MS = 70
+SYZYGY_WITH_COPY = "Syzygy, with a kept copy"
+NONE_PENDING, ONE_PENDING = "nothing pending", "one pending migration"
+COMMON_GOALS = {(ONE_PENDING, "golang-migrate"): 0.7, (NONE_PENDING, "goose"): 1.25}  # times that peer
 
 
 @dataclass
@@ -58,6 +63,8 @@ def distance(bench: Bench) -> None:
     ):
         ports = dict.fromkeys((*PEERS, SYZYGY), relay.port) | ({} if bench.page else {SYZYGY_LOCAL: postgres.port})
         projects = {tool: _project(bench, daemon, postgres, tool, f"distance{n}", ports[tool]) for n, tool in enumerate(ports)}
+        for project in projects.values():
+            _create_tables(bench, postgres, project)
         run(postgres.bin / "psql", "-X", "-c", "checkpoint", postgres.url)
         medians = bench.medians(
             "stall distance", {tool: partial(_run, bench, project) for tool, project in projects.items()}, ours=[SYZYGY]
@@ -65,6 +72,43 @@ def distance(bench: Bench) -> None:
         for project in projects.values():
             _check_applied(postgres, project)
     _report(bench, medians)
+
+
+def common_runs(bench: Bench) -> None:
+    """`migrate` with nothing and with one pending migration. A copy of dropped data adds work to every run until it expires."""
+    from tests.e2e.support.relay import Relay
+
+    ours = (SYZYGY, SYZYGY_WITH_COPY)
+    peers = ("golang-migrate", "goose")
+    with (
+        Daemon(bench, "common") as daemon,
+        Postgres(bench) as postgres,
+        closing(Relay(postgres.port)) as relay,
+    ):
+        projects = {tool: _project(bench, daemon, postgres, tool, f"common{n}", relay.port) for n, tool in enumerate((*peers, *ours))}
+        for tool, project in projects.items():
+            project.add("CREATE TABLE notes (id int PRIMARY KEY, fax text);\nINSERT INTO notes VALUES (1, '555');\n")
+            project.migrate()
+            if tool == SYZYGY_WITH_COPY:
+                project.add("ALTER TABLE notes DROP COLUMN fax;\n")
+                project.migrate()
+        relay.set_round_trip(COMMON_ROUND_TRIP_MS / 1000)
+        medians = bench.medians("common runs", {tool: partial(_common_run, project) for tool, project in projects.items()}, ours=ours)
+        for project in projects.values():
+            _check_applied(postgres, project)
+    for column in (NONE_PENDING, ONE_PENDING):
+        what = f"{COMMON_ROUND_TRIP_MS} ms away, {column}"
+        for tool, figures in medians.items():
+            bench.line(f"{what}: {tool}", f"{figures[column] / 1e9:.2f} s")
+        for peer in peers:
+            goal = COMMON_GOALS.get((column, peer))
+            bench.ratio(f"{what}: against {peer}", medians[SYZYGY][column], medians[peer][column], goal)
+            bench.ratio(f"{what}: with a kept copy, against {peer}", medians[SYZYGY_WITH_COPY][column], medians[peer][column])
+
+
+def _common_run(project: Project) -> dict[str, float]:
+    project.add(f"ALTER TABLE notes ADD COLUMN small_{project.files} int;\n")
+    return {ONE_PENDING: project.migrate(), NONE_PENDING: project.migrate()}
 
 
 def _run(bench: Bench, project: Project) -> dict[str, float]:
@@ -76,7 +120,7 @@ def _run(bench: Bench, project: Project) -> dict[str, float]:
 
 
 def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, database: str, port: int) -> Project:
-    """With the application's tables and the tool's own tables in place."""
+    """With the tool's own tables in place."""
     from tests.e2e.support.tools import tools
 
     directory = daemon.root / database
@@ -87,15 +131,21 @@ def _project(bench: Bench, daemon: Daemon, postgres: Postgres, tool: str, databa
         command = [Path(tools()) / "migrate", "-path", directory, "-database", url, "up"]
     elif tool == "dbmate":
         command = [Path(tools()) / "dbmate", "--url", url, "--migrations-dir", directory, "--no-dump-schema", "migrate"]
+    elif tool == "goose":
+        command = [Path(tools()) / "goose", "-dir", directory, "postgres", url, "up"]
     else:
         party = ["--daemon", daemon.grpc, "--target", database, "--party", "eu", "--quorum", "1"]
         command = [bench.syzygy, "migrate", *party, "--database", url, "--dir", directory]
-    project = Project(directory, command, direct_url, _dbmate_file if tool == "dbmate" else _up_file)
+    project = Project(directory, command, direct_url, {"dbmate": _dbmate_file, "goose": _goose_file}.get(tool, _up_file))
     project.add("SELECT 1;\n")
     project.migrate()
-    (daemon.root / "tables.sql").write_text(STALL_TABLES.format(rows=table_size(bench)))
-    run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", daemon.root / "tables.sql", direct_url)
     return project
+
+
+def _create_tables(bench: Bench, postgres: Postgres, project: Project) -> None:
+    script = project.directory.parent / "tables.sql"
+    script.write_text(STALL_TABLES.format(rows=table_size(bench)))
+    run(postgres.bin / "psql", "-X", "-v", "ON_ERROR_STOP=1", "-f", script, project.direct_url)
 
 
 def _up_file(number: int, sql: str) -> tuple[str, str]:
@@ -104,6 +154,10 @@ def _up_file(number: int, sql: str) -> tuple[str, str]:
 
 def _dbmate_file(number: int, sql: str) -> tuple[str, str]:
     return f"{number:04}_step.sql", f"-- migrate:up\n{sql}\n-- migrate:down\n"
+
+
+def _goose_file(number: int, sql: str) -> tuple[str, str]:
+    return f"{number:04}_step.sql", f"-- +goose Up\n{sql}"
 
 
 def _longest_wait(bench: Bench, project: Project) -> int:
