@@ -5,6 +5,9 @@
 #include <chrono>
 #include <optional>
 #include <set>
+#include <span>
+
+#include "engine/record_batches.h"
 
 namespace syzygy::daemon {
 namespace {
@@ -22,15 +25,27 @@ struct StoredPart {
     return loaded ? api::decode_activity(loaded->bytes, part).value_or(api::ActivityRecord{}) : api::ActivityRecord{};
   }
 };
-using StoredParts = std::array<StoredPart, 3>;
+constexpr std::size_t kActivityParts = 3;
+using StoredParts = std::array<StoredPart, kActivityParts>;
 
-Result<StoredParts> load_activity(store::Store& store, const std::string& target) {
+StoredParts unread_parts(const std::string& target) {
   const std::string prefix(kActivityPrefix);
-  StoredParts parts = {{{api::ActivityPart::kTarget, prefix + "/" + target},
-                        {api::ActivityPart::kTenants, prefix + "-tenants/" + target},
-                        {api::ActivityPart::kTenantWait, prefix + "-tenant-wait/" + target}}};
-  for (StoredPart& part : parts) part.loaded = SYZYGY_TRY(store.load(part.key));
-  return parts;
+  return {{{api::ActivityPart::kTarget, prefix + "/" + target},
+           {api::ActivityPart::kTenants, prefix + "-tenants/" + target},
+           {api::ActivityPart::kTenantWait, prefix + "-tenant-wait/" + target}}};
+}
+
+// One result for each target.
+Result<std::vector<StoredParts>> load_activity(store::Store& store, std::span<const std::string> targets) {
+  std::vector<StoredParts> all;
+  std::vector<std::string> keys;
+  for (const std::string& target : targets) {
+    for (const StoredPart& part : all.emplace_back(unread_parts(target))) keys.push_back(part.key);
+  }
+  SYZYGY_TRY(engine::for_each_record(store, keys, [&](std::size_t index, store::Loaded loaded) {
+    all[index / kActivityParts][index % kActivityParts].loaded = std::move(loaded);
+  }));
+  return all;
 }
 
 std::string target_of_activity_key(const std::string& key) { return key.substr(key.find('/') + 1); }
@@ -156,17 +171,17 @@ Result<void> ActivityLog::refresh() {
   for (const auto& [key, version] : versions_) {
     if (!stored.contains(key)) changed.insert(target_of_activity_key(key));  // the store was restored or reset
   }
-  for (const std::string& target : changed) {
-    const auto parts = SYZYGY_TRY(load_activity(store_, target));
-    publish(target, activity_of(parts));
-  }
+  const std::vector<std::string> targets(changed.begin(), changed.end());
+  const auto loaded = SYZYGY_TRY(load_activity(store_, targets));
+  for (std::size_t i = 0; i < targets.size(); ++i) publish(targets[i], activity_of(loaded[i]));
   versions_ = std::move(stored);
   return {};
 }
 
 Result<void> ActivityLog::write(const std::string& target, const Reports& reports) {
   for (int i = 0; i < kActivityTries; ++i) {
-    const auto parts = SYZYGY_TRY(load_activity(store_, target));
+    const auto loaded = SYZYGY_TRY(load_activity(store_, {&target, 1}));
+    const StoredParts& parts = loaded.front();
     const auto now = SYZYGY_TRY(read_clock());
     api::ActivityRecord record = activity_of(parts);
     for (const auto& waiter : reports) record = api::with_report(std::move(record), waiter.first, now);

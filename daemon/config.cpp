@@ -491,8 +491,8 @@ Exit codes: 0 moved; 2 usage; 65 damaged or from a newer version; 69 unreachable
   flags.upgrade = store->add_subcommand("upgrade", "Let the daemons of a shared store use the newest record format");
   flags.upgrade->add_option("--store", command.store, "the store that the daemons share")->type_name(url)->required();
   flags.upgrade->footer(
-      "Run this once, after every syzygyd of the store is upgraded. The daemons can keep running. It cannot be undone, "
-      "and an older daemon then freezes the targets that it cannot read.");
+      "A daemon does this when it starts, so it is needed only if the store was read-only then. The daemons can keep "
+      "running. It cannot be undone.");
   return flags;
 }
 

@@ -42,7 +42,9 @@ void log_rejections(const round::Record& record, const std::map<PartyName, round
 
 }  // namespace
 
-void RoundLog::take(const engine::TargetState& state, bool log_changes) {
+void RoundLog::see(const engine::Update& update) {
+  const engine::TargetState& state = *update.state;
+  const bool log_changes = !update.is_initial;
   const round::Record& record = state.record;
   std::vector<const round::Round*> moved;
   std::vector<const round::Round*> lost;

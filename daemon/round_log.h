@@ -14,9 +14,8 @@ namespace syzygy::daemon {
 
 class RoundLog {
  public:
-  void see(const engine::Update& update) { take(*update.state, true); }
-  // Records the state found at startup, without logging it.
-  void know(const engine::TargetState& state) { take(state, false); }
+  // An initial state is recorded without being logged.
+  void see(const engine::Update& update);
 
  private:
   struct Seen {
@@ -25,7 +24,6 @@ class RoundLog {
     std::map<RoundId, std::pair<round::State, Token>> rounds;
     std::map<PartyName, round::Rejection> rejected;
   };
-  void take(const engine::TargetState& state, bool log_changes);
 
   mutable std::mutex mutex_;
   std::map<TargetName, Seen> known_;

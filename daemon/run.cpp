@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "address/address.h"
+#include "api/alerts.h"
 #include "api/service.h"
 #include "base/name.h"
 #include "daemon/activity_log.h"
@@ -43,7 +44,7 @@
 namespace syzygy::daemon {
 namespace {
 
-constexpr std::size_t kLanesOfSharedStore = 4;
+constexpr std::size_t kLanesOfSharedStore = 5;  // of which one only polls
 
 sigset_t stop_signals() {
   sigset_t set;
@@ -121,16 +122,13 @@ class Daemon {
     SYZYGY_TRY(refuse_if_moved(*store_));
     for (const std::string& text : store_->warnings()) log::warning(text, {{"part", "store"}});
 
-    const auto format = SYZYGY_TRY(engine::settle_format(*store_));
-    if (format < round::kRecordVersion) {
-      log::warning("the store keeps an older format, so that older daemons can read it",
-                   {{"format", std::to_string(format)},
-                    {"hint", "once every syzygyd of this store is upgraded, run syzygyd store upgrade --store URL"}});
+    // A daemon must also start on a store that is read-only for now.
+    if (const auto raised = engine::raise_format(*store_); !raised && !store::takes_no_writes(raised.error())) {
+      return std::unexpected(raised.error());
     }
 
     engine::Options options;
     options.rounds = config_.rounds;
-    options.rounds.format = format;
     options.barriers = config_.barriers;
     options.boot = random_id();
     options.waiters_max = config_.waiters_max;
@@ -140,7 +138,6 @@ class Daemon {
     // The embedded store has a single writer; a server accepts concurrent commits.
     options.lanes = store_->shared() ? kLanesOfSharedStore : 1;
     engine_ = engine::make_engine(*store_, std::move(options));
-    SYZYGY_TRY(engine_->start());
     audit_ = std::make_unique<AuditLog>(*store_);
     notifier_ = std::make_unique<notify::Notifier>(
         *store_, config_.receivers,
@@ -151,14 +148,6 @@ class Daemon {
         *store_, config_.poll,
         [this](const std::string& target, const api::ActivityRecord& record) { notifier_->see(target, record); });
     service_ = std::make_unique<api::Service>(*engine_, audit_.get(), activity_.get());
-    if (auto watching = engine_->watch_all("", [this](const engine::Update& update) {
-          round_log_.see(update);
-          gauges_.see(*update.state);
-          notifier_->see(update.state);
-        })) {
-      watching_ = *std::move(watching);
-    }
-    SYZYGY_TRY(know_targets());
 
     grpc_ = SYZYGY_TRY(transport::GrpcServer::start(
         *service_, {.address = config_.grpc, .tls = config_.tls, .token = config_.token, .connections = connections_}));
@@ -172,6 +161,8 @@ class Daemon {
     web.collectables = {make_metrics(*grpc_, connections_, gauges_, *activity_, certificate_ends_at_, *notifier_)};
     web.log = [](const std::string& text) { log::info(text, {{"part", "http"}}); };
     http_ = SYZYGY_TRY(http::Server::start(*service_, std::move(web)));
+    // Last, so that /livez answers while it reads a large or distant store. Other requests are told to try again.
+    SYZYGY_TRY(engine_->start([this](const engine::Update& update) { observe(update); }));
 
     const std::string http = with_port(config_.http, http_->port());
     const std::string rpc = with_port(config_.grpc, grpc_->port());
@@ -289,9 +280,8 @@ class Daemon {
     notify("STOPPING=1");
     if (http_) http_->stop(config_.drain);  // stops accepting, sends waiters elsewhere, finishes the rest
     if (grpc_) grpc_->stop(config_.drain);  // the same
-    watching_.reset();
-    if (engine_) engine_->stop();  // rejects commands, drains the lanes, joins its threads
-    if (audit_) audit_->stop();    // writes the queued entries
+    if (engine_) engine_->stop();           // rejects commands, drains the lanes, joins its threads
+    if (audit_) audit_->stop();             // writes the queued entries
     if (activity_) activity_->stop();
     http_.reset();  // no callback can reach a transport any more
     grpc_.reset();
@@ -312,19 +302,16 @@ class Daemon {
     }
   }
 
-  // Loads the initial state, so that only later changes are reported.
-  Result<void> know_targets() {
-    std::string after;
-    for (;;) {
-      const auto page = SYZYGY_TRY(engine_->list("", after, api::kPageSizeMax));
-      for (const engine::TargetStatePtr& state : page) {
-        round_log_.know(*state);
-        gauges_.see(*state);
-        notifier_->see(state);
-      }
-      if (page.size() < api::kPageSizeMax) return {};
-      after = page.back()->record.target.value;
-    }
+  // Runs on the engine's threads.
+  void observe(const engine::Update& update) {
+    const round::Record& record = update.state->record;
+    service_->see(update);
+    round_log_.see(update);
+    gauges_.see(*update.state);
+    // A slow receiver would keep all the initial states in memory, although few of them have anything to report.
+    const bool is_quiet =
+        update.is_initial && record.rounds.empty() && api::alerts_of(record, api::kDefaultPatience).empty();
+    if (!is_quiet) notifier_->see(update.state);
   }
 
   void recount_silent_instances() {
@@ -366,7 +353,6 @@ class Daemon {
   std::unique_ptr<ActivityLog> activity_;
   RoundLog round_log_;
   TargetGauges gauges_;
-  engine::SubscriptionPtr watching_;
   std::unique_ptr<transport::GrpcServer> grpc_;
   std::unique_ptr<http::Server> http_;
   bool wrote_port_file_ = false;

@@ -503,8 +503,7 @@ Result<Moved> move(store::Store& from, store::Store& to) {
   });
   if (!copied) return std::unexpected(copied.error());
   moved.records = *copied;
-  const auto format = SYZYGY_TRY(engine::settle_format(from));
-  SYZYGY_TRY(engine::raise_format(to, format));
+  SYZYGY_TRY(engine::raise_format(to));
   SYZYGY_TRY(verify(from, to));
   for (store::Store* store : {&from, &to}) SYZYGY_TRY(require_unused(*store));
   SYZYGY_TRY(put_mark(from, kSuccessorKey, {"moved", epoch, to.describe()}));
@@ -576,15 +575,14 @@ int reopen(const StoreCommand& command) {
 int upgrade(const StoreCommand& command) {
   auto store = store::open_store(command.store);
   if (!store) return failed(store.error());
-  const auto before = engine::settle_format(**store);
-  if (!before) return failed(before.error());
-  if (*before == round::kRecordVersion) {
-    fmt::print("{} already has format {}.\n", (*store)->describe(), *before);
-    return 0;
+  const auto raised = engine::raise_format(**store);
+  if (!raised) return failed(raised.error());
+  if (*raised) {
+    fmt::print("Raised the format of {} to {}. Running daemons adopt it within their --poll interval.\n",
+               (*store)->describe(), round::kRecordVersion);
+  } else {
+    fmt::print("{} already has format {}.\n", (*store)->describe(), round::kRecordVersion);
   }
-  if (auto ok = engine::raise_format(**store, round::kRecordVersion); !ok) return failed(ok.error());
-  fmt::print("Raised the format of {} from {} to {}. Running daemons adopt it within their --poll interval.\n",
-             (*store)->describe(), *before, round::kRecordVersion);
   return 0;
 }
 

@@ -72,7 +72,7 @@ spec:
               containerPort: 7411
           startupProbe:
             httpGet:
-              path: /readyz
+              path: /livez
               port: http
               scheme: HTTPS
             periodSeconds: 2

@@ -9,6 +9,7 @@
 
 #include "round/codec.h"
 #include "round/gate.h"
+#include "tests/engine/observed_store.h"
 #include "tests/engine/world.h"
 
 namespace syzygy::api {
@@ -122,8 +123,9 @@ TEST(Service, AnIdentityDoesWhatItsRoleMayAndSeesItsTargets) {
   for (const std::size_t limit : {1UL, 2UL, 3UL}) {
     const auto seen = w.service.list(viewer, "", "", limit);
     ASSERT_TRUE(seen);
-    ASSERT_EQ(seen->size(), std::min<std::size_t>(limit, 2));
-    EXPECT_EQ(seen->front()->record.target.value, "orders-a");
+    ASSERT_EQ(seen->targets.size(), std::min<std::size_t>(limit, 2));
+    EXPECT_EQ(seen->targets.front()->name, "orders-a");
+    EXPECT_EQ(seen->more, limit == 1);
   }
   auto news = inbox<std::string>();
   const auto watching = w.service.watch_all(
@@ -331,7 +333,7 @@ TEST(RejectedReport, DoesNotCreateATarget) {
   // Unlike a read, a command is answered only after the earlier commands of its target.
   const auto after = w.submit("nosuch", round::RegisterRelease{ReleaseName{"v41"}, {}});
   EXPECT_EQ(after.value().reply.error.value().reason, "TARGET_UNKNOWN");
-  EXPECT_TRUE(w.service.list(kFriend, "", "", 0).value().empty());
+  EXPECT_TRUE(w.service.list(kFriend, "", "", 0).value().targets.empty());
 }
 
 TEST(Service, BadInputDoesNotReachTheEngine) {
@@ -392,16 +394,16 @@ TEST(Service, GetsListsAndEvents) {
   w.submit("orders", engine::join_of("orders", "eu", "e1", 2));
   EXPECT_EQ(w.get("orders").value()->record.target, TargetName{"orders"});
   EXPECT_EQ(w.get("orders", 1s).value()->record.target, TargetName{"orders"});
-  EXPECT_EQ(w.service.list(kFriend, "", "", 0)->size(), 2u);
-  EXPECT_EQ(w.service.list(kFriend, "orders", "orders", 0)->size(), 1u);
-  EXPECT_EQ(w.service.list(kFriend, "x", "", 0)->size(), 0u);
+  EXPECT_EQ(w.service.list(kFriend, "", "", 0)->targets.size(), 2u);
+  EXPECT_EQ(w.service.list(kFriend, "orders", "orders", 0)->targets.size(), 1u);
+  EXPECT_EQ(w.service.list(kFriend, "x", "", 0)->targets.size(), 0u);
   const auto events = w.service.events(kFriend, "orders", {}, 0);
   ASSERT_GE(events->size(), 2u);
   EXPECT_EQ(w.service.events(kFriend, "orders", {}, 1)->size(), 1u);
   EXPECT_EQ(w.service.events(kFriend, "orders", events->back().revision, 0)->size(), 0u);
 }
 
-TEST(Service, ListsAreLimitedToAPageAndTheOneThatTellsOfAnother) {
+TEST(Service, ListsAreLimitedToAPage) {
   World w;
   for (int i = 0; i < 1'002; ++i) {
     round::Record record;
@@ -409,10 +411,32 @@ TEST(Service, ListsAreLimitedToAPageAndTheOneThatTellsOfAnother) {
     const store::Change change{.key = "t/" + record.target.value, .bytes = round::encode(record)};
     ASSERT_TRUE(w.store.commit({&change, 1}).has_value());
   }
-  EXPECT_EQ(w.service.list(kFriend, "", "", 0)->size(), kPageSize);
-  EXPECT_EQ(w.service.list(kFriend, "", "", kPageSizeMax)->size(), kPageSizeMax);
-  EXPECT_EQ(w.service.list(kFriend, "", "", kPageSizeMax + 1)->size(), kPageSizeMax + 1);
-  EXPECT_EQ(w.service.list(kFriend, "", "", kPageSizeMax + 2)->size(), kPageSizeMax);
+  EXPECT_EQ(w.service.list(kFriend, "", "", 0)->targets.size(), kPageSize);
+  EXPECT_EQ(w.service.list(kFriend, "", "", kPageSizeMax)->targets.size(), kPageSizeMax);
+  EXPECT_EQ(w.service.list(kFriend, "", "", kPageSizeMax + 1)->targets.size(), kPageSizeMax);
+  EXPECT_TRUE(w.service.list(kFriend, "", "", kPageSizeMax)->more);
+}
+
+TEST(Service, AListReadsOnlyTheTargetsThatHaveChangedOnAnyDaemon) {
+  World other;
+  for (const char* name : {"a", "b", "c"}) other.submit(name, engine::join_of(name, "eu", "e1", 3));
+  engine::ObservedStore store(other.store);  // without hints, because the other daemon has the same handle
+  engine::Options options = engine::quick_options();
+  options.poll = 1h;
+  const auto machine = engine::make_engine(store, options);
+  Service service(*machine);
+  EXPECT_EQ(service.list(kFriend, "", "", 0).error().code, ErrorCode::kUnavailable) << "until it has started";
+  ASSERT_TRUE(machine->start([&](const engine::Update& update) { service.see(update); }));
+  ASSERT_TRUE(service.list(kFriend, "", "", 0));
+
+  other.submit("b", engine::join_of("b", "us", "u1", 3));
+  store.records_read = 0;
+  std::string present;
+  const TargetPage page = service.list(kFriend, "", "", 0).value();
+  for (const TargetSummaryPtr& target : page.targets) present += target->name + std::to_string(target->present);
+  EXPECT_EQ(present, "a1b2c1");
+  EXPECT_EQ(store.records_read, 1U);
+  machine->stop();
 }
 
 TEST(Service, ABarrierOfOneAndAWaitThatIsCancelled) {

@@ -1,60 +1,25 @@
-// Which record format the daemons of a shared store write.
+// The format that a shared store names for daemons of 0.8.0.
 #include "engine/store_format.h"
 
-#include "engine/lane.h"
-#include "engine/stepped.h"
-#include "round/codec.h"
-#include "round/format.h"
 #include "world.h"
 
 namespace syzygy::engine {
 namespace {
 
-struct StoreFormat : testing::Test {
-  HandClock clock;
-  store::MemoryStore store{clock.of_store()};
-
-  void write(const std::string& target, std::string bytes) {
-    const store::Change change{
-        .key = std::string(kTargetPrefix) + target, .expected = std::nullopt, .bytes = std::move(bytes)};
-    ASSERT_TRUE(store.commit({&change, 1}));
-  }
-
-  void write_record(const std::string& target, round::GateMode mode) {
-    round::Record record;
-    record.target = TargetName{target};
-    record.gate.mode = mode;
-    write(target, round::encode(record));
-  }
-};
-
-TEST_F(StoreFormat, ANewStoreKeepsTheNewestWhateverItsRecordsNeed) {
-  EXPECT_EQ(settle_format(store).value(), round::kRecordVersion);
-  write_record("orders", round::GateMode::kEnforce);
-  EXPECT_EQ(settle_format(store).value(), round::kRecordVersion);
+std::string format_after_a_start_on(const std::optional<std::string>& stored) {
+  store::MemoryStore store;
+  const store::Change change{.key = std::string(kFormatKey), .bytes = stored.value_or("")};
+  EXPECT_TRUE(!stored || store.commit({&change, 1}));
+  const bool was_raised = raise_format(store).value();
+  EXPECT_FALSE(raise_format(store).value());
+  return store.load(change.key).value().value().bytes + (was_raised ? ", raised" : "");
 }
 
-TEST_F(StoreFormat, AnExistingStoreKeepsTheHighestThatItHolds) {
-  write_record("orders", round::GateMode::kEnforce);
-  write("damaged", "\x06 is not a record");
-  EXPECT_EQ(settle_format(store).value(), round::kOldestFormat);
-  write_record("parcels", round::GateMode::kWarn);
-  EXPECT_EQ(settle_format(store).value(), round::kFormatOfGate);
-}
-
-TEST_F(StoreFormat, ARunningDaemonAdoptsARaiseAndNothingLowersIt) {
-  write_record("orders", round::GateMode::kWarn);
-  Options options = quick_options();
-  options.rounds.format = settle_format(store).value();
-  const auto engine = make_stepped_engine(store, options, clock);
-  ASSERT_TRUE(engine->start());
-  EXPECT_EQ(engine->health().format, round::kFormatOfGate);
-
-  ASSERT_TRUE(raise_format(*store.another_handle(), round::kRecordVersion));
-  engine->turn();
-  EXPECT_EQ(engine->health().format, round::kRecordVersion);
-  ASSERT_TRUE(raise_format(store, round::kOldestFormat));
-  EXPECT_EQ(settle_format(store).value(), round::kRecordVersion);
+TEST(StoreFormat, IsRaisedAndNeverLowered) {
+  EXPECT_EQ(format_after_a_start_on(std::nullopt), "6, raised");
+  EXPECT_EQ(format_after_a_start_on("2"), "6, raised");
+  EXPECT_EQ(format_after_a_start_on("6"), "6");
+  EXPECT_EQ(format_after_a_start_on("7"), "7");
 }
 
 }  // namespace

@@ -243,9 +243,8 @@ TEST(EngineStress, EachAcceptedCommandHasItsEffectOnce) {
   for (int t = 0; t < kTargets; ++t) {
     const std::string target = target_name(t);
     SCOPED_TRACE(target);
-    const auto listed = one->list(target, "", 1);  // as the store has it
-    ASSERT_TRUE(listed.has_value() && listed->size() == 1);
-    const TargetStatePtr state = listed->front();
+    const auto state = std::make_shared<TargetState>();
+    ASSERT_TRUE(one->read_targets({&target, 1}, [&](const TargetState& stored) { *state = stored; }));
     EXPECT_FALSE(state->frozen);
     const auto events = one->events(TargetName{target}, Revision{}, 1'000'000);
     ASSERT_TRUE(events.has_value());

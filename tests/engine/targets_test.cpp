@@ -296,8 +296,8 @@ TEST(EngineTarget, ListsAndEventsComeInPages) {
   for (const char* name : {"a", "b", "bb", "c"}) must(ask(*w.engine, name, join_of(name, "eu", "e1", 2)));
   const auto names = [&](const std::string& prefix, const std::string& after, std::size_t limit) {
     std::string all;
-    const auto states = w.engine->list(prefix, after, limit);
-    for (const TargetStatePtr& state : *states) all += state->record.target.value + " ";
+    const auto targets = w.engine->scan_targets(prefix, after, limit);
+    for (const Engine::StoredTarget& target : *targets) all += target.name + " ";
     return all;
   };
   EXPECT_EQ(names("", "", 10), "a b bb c ");

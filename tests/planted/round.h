@@ -212,7 +212,6 @@ namespace syzygy::round {
   X("COMPATIBLE_LIMIT", "a bound on what operators declare: releases_test") \
   X("STEP_INVALID", "nothing to act on: without it the process would stop") \
   X("BACKFILL_UNKNOWN", "a mistyped ID, not a decision: the transcript gate-backfill-after-a-rollback") \
-  X("FORMAT_TOO_OLD", "what older daemons can read: format_test") \
   X("RECORD_NEWER", "the codec's: codec_test") \
   X("RECORD_CORRUPT", "the codec's: codec_test")
 // clang-format on

@@ -5,7 +5,7 @@ syzygy_test(round_test LINK syzygy_round SOURCES barrier_test.cpp releases_test.
 set(story_sources story.cpp oracle.cpp oracle_gate.cpp oracle_releases.cpp oracle_terms.cpp oracle_picture.cpp commands.cpp pipelines.cpp
   oracle_deployers.cpp)
 syzygy_test(round_random_test LINK syzygy_round PARTS oracle_test=Oracle.* walk_test=Walk.*
-  SOURCES codec_test.cpp format_test.cpp oracle_test.cpp walk_test.cpp walk.cpp ${story_sources})
+  SOURCES archive_test.cpp codec_test.cpp oracle_test.cpp walk_test.cpp walk.cpp ${story_sources})
 
 add_test(NAME oracle_test_long COMMAND round_random_test --gtest_filter=Oracle.*)
 set_tests_properties(oracle_test_long PROPERTIES LABELS long TIMEOUT 600 ENVIRONMENT SYZYGY_LONG=1)

@@ -193,10 +193,6 @@ class Story {
       settings_.outage_ended = now_;
       return step_with(Tick{});
     }
-    if (verb == "format") {
-      settings_.format = static_cast<std::size_t>(number(words.at(0)));
-      return {};
-    }
     if (verb == "released-daemon") {  // it stored what has happened so far, and so has left out the later annexes
       Annex& annex = record_.annex;
       annex.terms.clear();
@@ -582,8 +578,6 @@ class Story {
     if (!decision.broken.empty()) throw std::runtime_error("broken invariant: " + decision.broken);
     const auto again = decode(encode(decision.record));
     if (!again || *again != decision.record) throw std::runtime_error("the record does not survive its codec");
-    if (format_of(encode(decision.record)) > settings_.format)
-      throw std::runtime_error("the record exceeds the format");
     for (std::size_t i = 0; i < commands.size(); ++i) {
       if (std::holds_alternative<Tick>(commands[i]) || std::holds_alternative<Grace>(commands[i])) continue;
       const Reply& reply = decision.replies[i];

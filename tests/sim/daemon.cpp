@@ -54,7 +54,7 @@ void Daemon::start() {
   options.rounds.linger = Duration{world_.shape.linger};
   if (world_.shape.goes_back) options.rounds.lease_max = options.rounds.lease;  // or resynchronising takes all the time
   options.boot = name() + "/" + std::to_string(life_);
-  options.lanes = world_.shape.many_lanes ? 2 : 1;
+  options.lanes = world_.shape.many_lanes ? 3 : 1;
   options.cache_bytes_max = world_.shape.many_lanes ? 1 : 1 << 20;
   engine_ = engine::make_stepped_engine(*side_, options, *this);
   world_.tell(name() + " starts");

@@ -54,7 +54,7 @@ ActivityRecord with_report(ActivityRecord record, const activity::Report& report
 // One entry per migration: the most urgent among the target's own and its tenants'.
 std::vector<Reported<activity::Backfill>> listed_backfills(const ActivityRecord& record);
 
-// A record is stored in parts, because a released daemon replaces a value that has fields which it does not know. A
+// A record is stored in parts, because a daemon replaces a value that has fields which it does not know. A
 // decoded kTenantWait has a `tenants` entry only if that has a wait, and nothing else of it.
 enum class ActivityPart : std::uint8_t { kTarget, kTenants, kTenantWait };
 

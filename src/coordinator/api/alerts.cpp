@@ -84,7 +84,7 @@ class AlertFinder {
       add(Alert::Kind::kFailed, failure->round.value, failure->at).step = failure->step.id;
       return;
     }
-    // Only its round shows the failure of an opaque plan, or one that a released daemon stored.
+    // Only its round shows the failure of an opaque plan, or one that was stored without Annex::failures.
     const round::Round* shown = foremost(record_);
     if (shown == nullptr || shown->state != round::State::kFailed) return;
     const auto retries = [&](const round::Round& r) { return !round::is_final(r.state) && r.hash == shown->hash; };

@@ -30,7 +30,7 @@ struct Lock {
 
 struct Cause {
   Attention attention = Attention::kQuiet;
-  std::string text;  // the whole explanation in one line, for logs and released clients
+  std::string text;  // the whole explanation in one line, for logs and the API field `text`
   std::vector<std::string> counts;
   std::vector<NextCommand> next;
   RoundId round;  // empty: the cause is about the target

@@ -35,7 +35,7 @@ PlanSide plan_side(const round::Round& r, std::vector<Step>::const_iterator step
   return side;
 }
 
-// "eu-west, us-east (client 0.1.0, 0.2.0)". Not every client sends its version.
+// "eu-west, us-east (client 1.2.0, 1.3.0)". Not every client sends its version.
 std::string parties_and_clients(const PlanSide& side) {
   std::set<PartyName> parties;
   std::set<std::string> versions;

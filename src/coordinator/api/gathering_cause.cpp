@@ -113,7 +113,7 @@ class Gathering {
     out_.add("Ready to apply" + (ready < r_.plan.steps.size() ? " up to " + name_of(ready - 1) : "") +
              ", but no process is waiting.");
     out_.add(next);
-    // A released client cannot apply a prefix, so what holds the later steps must be shown too.
+    // Not every client accepts a prefix, so what holds the later steps must be shown too.
     const round::GateView gate = round::look_at_gate(record_, r_, record_.now);
     if (gate.shut && gate.needs_action() && gate.step < round::voted_steps(record_, r_)) gated(gate);
     out_.label = "Ready";

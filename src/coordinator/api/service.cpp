@@ -10,9 +10,9 @@
 
 #include "api/audit_entries.h"
 #include "api/redaction.h"
+#include "base/hex.h"
 #include "base/name.h"
 #include "base/reasons.h"
-#include "round/format.h"
 
 namespace syzygy::api {
 namespace {
@@ -37,17 +37,13 @@ std::size_t page(std::size_t limit) { return limit == 0 ? kPageSize : std::min(l
 
 // A random UUID (version 4).
 RoundId fresh_round() {
-  static constexpr char kDigits[] = "0123456789abcdef";
   std::array<unsigned char, 16> bytes{};
   // Does not fail for so few bytes on Linux. Without randomness two rounds could share an ID, so abort.
   if (::getentropy(bytes.data(), bytes.size()) != 0) std::abort();
   bytes[6] = static_cast<unsigned char>((bytes[6] & 0x0F) | 0x40);
   bytes[8] = static_cast<unsigned char>((bytes[8] & 0x3F) | 0x80);
-  std::string text;
-  for (std::size_t i = 0; i < bytes.size(); ++i) {
-    if (i == 4 || i == 6 || i == 8 || i == 10) text.push_back('-');
-    text.append({kDigits[bytes[i] >> 4], kDigits[bytes[i] & 15]});
-  }
+  std::string text = in_hex(std::string(bytes.begin(), bytes.end()));
+  for (const std::size_t at : {8UZ, 13UZ, 18UZ, 23UZ}) text.insert(at, 1, '-');
   return RoundId{std::move(text)};
 }
 
@@ -145,11 +141,6 @@ void Service::check_release(const Caller& caller, ReleaseQuery query, Done<round
   if (ok && (!query.manifest || !query.release.empty())) ok = check_release_name(query.release);
   if (ok && query.applied) ok = check_applied(query.manifest.has_value(), *query.applied);
   if (!ok) return done(std::unexpected(std::move(ok.error())));
-  if (const std::size_t format = engine_.health().format; format < round::kFormatOfReleaseSets) {
-    Error error = round::format_too_old("checking a release without its database", round::kFormatOfReleaseSets, format);
-    error.code = ErrorCode::kUnimplemented;  // as from a daemon of that format, which released clients expect
-    return done(std::unexpected(std::move(error)));
-  }
   if (!query.may_lack_indexes) {
     done = [done = std::move(done)](Result<round::Compatibility> found) {
       using Kind = round::Compatibility::Kind;
@@ -249,8 +240,8 @@ Result<engine::SubscriptionPtr> Service::watch_all(const Caller& caller, const s
   return with_heartbeats(std::move(watch), std::move(on_heartbeat));
 }
 
-Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, const std::string& prefix,
-                                                          const std::string& after, std::size_t limit) {
+Result<TargetPage> Service::list(const Caller& caller, const std::string& prefix, const std::string& after,
+                                 std::size_t limit) {
   SYZYGY_TRY(authorise(caller, access::Call::kRead));
   SYZYGY_TRY(check_prefix(prefix));
   if (!after.empty()) {
@@ -259,21 +250,7 @@ Result<std::vector<engine::TargetStatePtr>> Service::list(const Caller& caller, 
       return std::unexpected(std::move(ok.error()));
     }
   }
-  // A caller asks for one more than a full page to learn whether there is a next page.
-  if (limit != kPageSizeMax + 1) limit = page(limit);
-  if (!caller.identity) return engine_.list(prefix, after, limit);
-  constexpr std::size_t kAtOnceMin = 100;  // the caller may have no access to most of them
-  const std::size_t at_once = std::max(limit, kAtOnceMin);
-  std::vector<engine::TargetStatePtr> seen;
-  for (std::string from = after;;) {
-    const auto some = SYZYGY_TRY(engine_.list(prefix, from, at_once));
-    for (const engine::TargetStatePtr& state : some) {
-      if (sees(caller, state->record.target.value)) seen.push_back(state);
-      if (seen.size() == limit) return seen;
-    }
-    if (some.size() < at_once) return seen;
-    from = some.back()->record.target.value;
-  }
+  return targets_.page(prefix, after, page(limit), [&](const std::string& name) { return sees(caller, name); });
 }
 
 Result<std::vector<round::Event>> Service::events(const Caller& caller, const std::string& target, Revision after,
@@ -282,9 +259,9 @@ Result<std::vector<round::Event>> Service::events(const Caller& caller, const st
   SYZYGY_TRY(check_target(target));
   auto events = engine_.events(TargetName{target}, after, page(limit));
   if (!events || !events->empty()) return events;
-  const auto known = engine_.list(target, "", 1);  // the exact name sorts first among those with this prefix
+  const auto known = engine_.scan_targets(target, "", 1);  // the exact name sorts first among those with this prefix
   if (!known) return std::unexpected(known.error());
-  if (known->empty() || known->front()->record.target.value != target) {
+  if (known->empty() || known->front().name != target) {
     return std::unexpected(engine::target_unknown(TargetName{target}));
   }
   return events;

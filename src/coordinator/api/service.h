@@ -19,6 +19,7 @@
 #include "api/auditor.h"
 #include "api/heartbeats.h"
 #include "api/rate_limit.h"
+#include "api/target_list.h"
 #include "api/validation.h"
 #include "engine/engine.h"
 #include "round/compatibility.h"
@@ -56,7 +57,7 @@ class Service {
  public:
   // The arguments must outlive it.
   explicit Service(engine::Engine& engine, Auditor* auditor = nullptr, ActivityKeeper* keeper = nullptr)
-      : engine_(engine), auditor_(auditor), keeper_(keeper) {}
+      : engine_(engine), targets_(engine), auditor_(auditor), keeper_(keeper) {}
 
   // Every mutating command of round/command.h. A Join's fresh_round is filled in here, and row data is removed
   // (redaction.h).
@@ -78,9 +79,10 @@ class Service {
                                             engine::Engine::OnUpdate sink, Heartbeats::Sink on_heartbeat = {});
   // Call it once a second.
   void send_heartbeats() { heartbeats_.send(engine_.health()); }
-  // A limit of 0 means kPageSize. kPageSizeMax + 1 is allowed, to detect a next page; more means kPageSizeMax.
-  Result<std::vector<engine::TargetStatePtr>> list(const Caller& caller, const std::string& prefix,
-                                                   const std::string& after, std::size_t limit);
+  // Pass it the updates of the engine's observer.
+  void see(const engine::Update& update) { targets_.see(update); }
+  // A limit of 0 means kPageSize, and one above kPageSizeMax means that.
+  Result<TargetPage> list(const Caller& caller, const std::string& prefix, const std::string& after, std::size_t limit);
   // kNotFound TARGET_UNKNOWN if there is no such target.
   Result<std::vector<round::Event>> events(const Caller& caller, const std::string& target, Revision after,
                                            std::size_t limit);
@@ -105,7 +107,6 @@ class Service {
   // Cancels a pending get() or barrier(). Its `done` receives kCancelled, unless it was already called.
   void cancel(engine::WaitId wait) { engine_.cancel(wait); }
 
-  [[nodiscard]] Result<Instant> now() { return engine_.now(); }
   [[nodiscard]] engine::Health health() const { return engine_.health(); }
   [[nodiscard]] engine::Stats stats() const { return engine_.stats(); }
 
@@ -117,6 +118,7 @@ class Service {
   engine::SubscriptionPtr with_heartbeats(engine::SubscriptionPtr watch, Heartbeats::Sink sink);
 
   engine::Engine& engine_;
+  TargetList targets_;
   Heartbeats heartbeats_;
   RateLimit rejections_{kRejectionsMax, kRejectionsOfPartyMax};
   Auditor* auditor_;

@@ -30,6 +30,10 @@ struct BarrierMachine {
   static bool has_leases(const Record& record) {
     return record.state == barrier::State::kWaiting && !record.arrivals.empty();
   }
+  static Use use_of(const Record& record, const LaneSide& lane) {
+    if (has_leases(record)) return Use::kActive;
+    return barrier::is_live(record, lane.now(), lane.options().barriers) ? Use::kIdle : Use::kRetired;
+  }
   static void for_each_lease(const Record& record, const std::function<void(const Lease&)>& visit) {
     if (record.state != barrier::State::kWaiting) return;
     for (const barrier::Arrival& arrival : record.arrivals) {

@@ -16,12 +16,6 @@ void Counters::answered_after(std::uint64_t attempts_made, std::uint64_t command
   add(attempts_sum, attempts_made * commands_answered);
 }
 
-void Counters::raise_format(std::size_t to) {
-  std::size_t current = format.load();
-  while (current < to && !format.compare_exchange_weak(current, to)) {
-  }
-}
-
 Stats Counters::read() const {
   const auto of = [](const auto& count) { return count.load(std::memory_order_relaxed); };
   Stats stats;

@@ -25,13 +25,11 @@ struct Counters {
   Count commit_micros_sum{0};
   std::array<Count, std::size(kAttemptsBuckets) + 1> attempts{};
   Count attempts_sum{0};
-  std::atomic<std::size_t> format = 0;  // the highest that the lanes may write (store_format.h)
 
   static void add(Count& count, std::uint64_t n = 1) { count.fetch_add(n, std::memory_order_relaxed); }
   void committed_in(std::uint64_t micros);
   // Records that a commit succeeded after `attempts_made` attempts and answered `commands_answered` commands.
   void answered_after(std::uint64_t attempts_made, std::uint64_t commands_answered);
-  void raise_format(std::size_t to);
   [[nodiscard]] Stats read() const;
 };
 

@@ -2,13 +2,15 @@
 
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <mutex>
 #include <utility>
 
 #include "base/name.h"
+#include "engine/barrier_list.h"
 #include "engine/counters.h"
 #include "engine/lane.h"
-#include "engine/record_pages.h"
+#include "engine/record_batches.h"
 #include "engine/sink.h"
 #include "engine/stepped.h"
 #include "round/codec.h"
@@ -73,7 +75,6 @@ class EngineOfLanes final : public SteppedEngine {
   enum class Turns { kByThreads, kByHand };
   EngineOfLanes(store::Store& store, Options options, const Clock& time, Turns turns)
       : store_(store), options_(std::move(options)), time_(time), turns_(turns) {
-    counters_->format = options_.rounds.format;
     const std::size_t lanes = std::max<std::size_t>(1, options_.lanes);
     const auto liveness = std::make_shared<StoreLiveness>(store_.shared());
     const auto seen = std::make_shared<SeenVersions>();
@@ -86,7 +87,7 @@ class EngineOfLanes final : public SteppedEngine {
   }
   ~EngineOfLanes() override { stop(); }
 
-  Result<void> start() override;
+  Result<void> start(OnUpdate observer) override;
   void stop() override;
 
   void submit(const TargetName& target, round::Command command, OnTarget done) override;
@@ -98,7 +99,10 @@ class EngineOfLanes final : public SteppedEngine {
   Result<SubscriptionPtr> watch(const TargetName& target, const std::string& epoch, Revision after,
                                 OnUpdate sink) override;
   Result<SubscriptionPtr> watch_all(const std::string& prefix, OnUpdate sink) override;
-  Result<std::vector<TargetStatePtr>> list(std::string_view prefix, std::string_view after, std::size_t limit) override;
+  Result<std::vector<StoredTarget>> scan_targets(std::string_view prefix, std::string_view after,
+                                                 std::size_t limit) override;
+  Result<void> read_targets(std::span<const std::string> names,
+                            const std::function<void(const TargetState&)>& visit) override;
   Result<std::vector<round::Event>> events(const TargetName& target, Revision after, std::size_t limit) override;
   Result<Barriers> barriers(std::string_view prefix, std::string_view after, std::size_t limit) override;
   Result<Instant> now() override { return store_.now(); }
@@ -112,7 +116,9 @@ class EngineOfLanes final : public SteppedEngine {
  private:
   [[nodiscard]] bool running() const { return running_.load(std::memory_order_acquire); }
   std::size_t lane_index(std::string_view prefix, std::string_view name) const {
-    return std::hash<std::string>{}(std::string(prefix).append(name)) % lanes_.size();
+    // A poll of many records on a distant store takes seconds, and no request may wait for it.
+    const std::size_t first = store_.shared() && lanes_.size() > 1 ? 1 : 0;
+    return first + std::hash<std::string>{}(std::string(prefix).append(name)) % (lanes_.size() - first);
   }
   Lane& lane_of_target(const TargetName& target) { return *lanes_[lane_index(kTargetPrefix, target.value)]; }
   // The ID modulo the number of lanes is the lane's index.
@@ -121,6 +127,8 @@ class EngineOfLanes final : public SteppedEngine {
     const std::size_t lane = lane_index({}, change.key);
     lanes_[lane]->put(std::move(change));
   }
+  Result<std::vector<StartupStep>> steps_to_load_all();
+  Result<void> run_on_each_lane(std::vector<StartupStep> steps);
 
   store::Store& store_;
   const Options options_;
@@ -129,6 +137,7 @@ class EngineOfLanes final : public SteppedEngine {
   const std::shared_ptr<Counters> counters_ = std::make_shared<Counters>();
   const std::shared_ptr<Audience> audience_ = std::make_shared<Audience>();
   std::vector<std::shared_ptr<Lane>> lanes_;
+  BarrierList barrier_list_{store_, options_.barriers};
   std::atomic<WaitId> next_wait_ = 1;
 
   std::mutex life_;  // start() and stop(), one at a time
@@ -137,13 +146,46 @@ class EngineOfLanes final : public SteppedEngine {
   std::atomic<bool> running_ = false;
 };
 
-Result<void> EngineOfLanes::start() {
+// One step for each lane, with the keys that it owns.
+Result<std::vector<StartupStep>> EngineOfLanes::steps_to_load_all() {
+  std::vector<StartupStep> steps(lanes_.size());
+  for (const std::string_view prefix : {kTargetPrefix, kBarrierPrefix}) {
+    for (std::string after;;) {
+      const auto page = SYZYGY_TRY(store_.scan(prefix, after, kScanPage));
+      for (const store::Listed& listed : page) steps[lane_index({}, listed.key)].keys.push_back(listed.key);
+      if (page.size() < kScanPage) break;
+      after = page.back().key;
+    }
+  }
+  return steps;
+}
+
+// The lanes work in parallel. Returns the first error.
+Result<void> EngineOfLanes::run_on_each_lane(std::vector<StartupStep> steps) {
+  std::vector<std::future<Result<void>>> results;
+  results.reserve(lanes_.size());
+  for (std::size_t i = 0; i < lanes_.size(); ++i) {
+    steps[i].done = std::make_shared<std::promise<Result<void>>>();
+    results.push_back(steps[i].done->get_future());
+    lanes_[i]->put(std::move(steps[i]));
+    if (turns_ == Turns::kByHand) lanes_[i]->turn_now();
+  }
+  Result<void> outcome;
+  for (auto& result : results) {
+    auto of_lane = result.get();
+    if (outcome) outcome = std::move(of_lane);
+  }
+  return outcome;
+}
+
+Result<void> EngineOfLanes::start(OnUpdate observer) {
   const std::lock_guard lock(life_);
   if (started_ || stopped_) {
     return failure(ErrorCode::kFailedPrecondition, "ENGINE_STARTED",
                    "an engine can be started only once; create a new one");
   }
   started_ = true;
+  if (observer) audience_->add("", std::make_shared<Sink>(std::move(observer), Place()));
   if (turns_ == Turns::kByThreads) {
     for (const auto& lane : lanes_) lane->start();
   }
@@ -151,30 +193,12 @@ Result<void> EngineOfLanes::start() {
     store_.watch(
         [this](const std::string& key, const store::Version& version) { route_changed(Changed{key, version}); });
   }
-  Result<void> outcome{};
-  for (const std::string_view prefix : {kTargetPrefix, kBarrierPrefix}) {
-    std::string after;
-    while (outcome) {
-      const auto page = store_.scan(prefix, after, kScanPage);
-      if (!page) {
-        outcome = std::unexpected(page.error());
-        break;
-      }
-      for (const store::Listed& listed : *page) route_changed(Changed{listed.key, std::nullopt});
-      if (page->size() < kScanPage) break;
-      after = page->back().key;
-    }
-  }
-  for (const auto& lane : lanes_) {
-    auto done = std::make_shared<std::promise<Result<void>>>();
-    auto recovered = done->get_future();
-    lane->put(EndStartup{std::move(done)});
-    if (turns_ == Turns::kByHand) lane->turn_now();
-    auto of_lane = recovered.get();
-    if (outcome) outcome = std::move(of_lane);
-  }
-  if (outcome) running_ = true;
-  return outcome;
+  auto loading = SYZYGY_TRY(steps_to_load_all());
+  SYZYGY_TRY(run_on_each_lane(std::move(loading)));
+  // Only now, or a grace period could be over before the holders of the leases can reach this daemon.
+  SYZYGY_TRY(run_on_each_lane(std::vector<StartupStep>(lanes_.size(), StartupStep{.is_last = true})));
+  running_ = true;
+  return {};
 }
 
 void EngineOfLanes::stop() {
@@ -292,32 +316,38 @@ Result<SubscriptionPtr> EngineOfLanes::watch_all(const std::string& prefix, OnUp
   return std::make_unique<AudienceSubscription>(std::move(shared), audience_);
 }
 
-Result<std::vector<TargetStatePtr>> EngineOfLanes::list(std::string_view prefix, std::string_view after,
-                                                        std::size_t limit) {
+Result<std::vector<Engine::StoredTarget>> EngineOfLanes::scan_targets(std::string_view prefix, std::string_view after,
+                                                                      std::size_t limit) {
+  if (!running()) return std::unexpected(not_running());
   const std::string begin = after.empty() ? std::string{} : std::string(kTargetPrefix).append(after);
   const auto page = SYZYGY_TRY(store_.scan(std::string(kTargetPrefix).append(prefix), begin, limit));
-  std::vector<TargetStatePtr> states;
-  states.reserve(page.size());
-  SYZYGY_TRY(for_each_record(store_, page, [&](const std::string& key, const std::string& bytes) {
-    auto state = std::make_shared<TargetState>();
-    auto record = round::decode(bytes);
-    if (record) {
-      state->record = *std::move(record);
-    } else {
-      // List it as frozen: one damaged target must not hide the others.
-      state->record.target = TargetName{key.substr(kTargetPrefix.size())};
-      state->frozen = true;
-    }
-    state->epoch = state->record.epoch.empty() ? store_.epoch() : state->record.epoch;
-    state->at = state->record.now;
-    states.push_back(std::move(state));
+  std::vector<StoredTarget> targets;
+  targets.reserve(page.size());
+  for (const auto& [key, version] : page) targets.push_back({key.substr(kTargetPrefix.size()), version.commit});
+  return targets;
+}
+
+Result<void> EngineOfLanes::read_targets(std::span<const std::string> names,
+                                         const std::function<void(const TargetState&)>& visit) {
+  std::vector<std::string> keys;
+  keys.reserve(names.size());
+  for (const std::string& name : names) keys.push_back(std::string(kTargetPrefix) + name);
+  std::size_t found = 0;
+  SYZYGY_TRY(for_each_record(store_, keys, [&](std::size_t index, const store::Loaded& stored) {
+    TargetState state;
+    auto record = round::decode(stored.bytes);
+    if (record) state.record = *std::move(record);
+    state.record.target = TargetName{names[index]};
+    state.frozen = !record;  // one damaged target must not hide the others
+    state.epoch = state.record.epoch.empty() ? store_.epoch() : state.record.epoch;
+    state.commit = stored.version.commit;
+    state.at = state.record.now;
+    visit(state);
+    ++found;
   }));
-  // The caller would take a short page for the last one.
-  if (states.size() < page.size()) {
-    return std::unexpected(refusal(ErrorCode::kUnavailable, "LIST_INTERRUPTED",
-                                   "the store lost a target while the list was being read; try again"));
-  }
-  return states;
+  if (found == names.size()) return {};
+  return std::unexpected(refusal(ErrorCode::kUnavailable, "LIST_INTERRUPTED",
+                                 "the store lost a target while the list was being read; try again"));
 }
 
 Result<std::vector<round::Event>> EngineOfLanes::events(const TargetName& target, Revision after, std::size_t limit) {
@@ -334,12 +364,8 @@ Result<std::vector<round::Event>> EngineOfLanes::events(const TargetName& target
 Result<Engine::Barriers> EngineOfLanes::barriers(std::string_view prefix, std::string_view after, std::size_t limit) {
   const std::string begin = after.empty() ? std::string{} : std::string(kBarrierPrefix).append(after);
   const auto page = SYZYGY_TRY(store_.scan(std::string(kBarrierPrefix).append(prefix), begin, limit));
-  const auto now = SYZYGY_TRY(store_.now());
   Barriers out;
-  SYZYGY_TRY(for_each_record(store_, page, [&](const std::string&, const std::string& bytes) {
-    auto record = barrier::decode(bytes);
-    if (record && barrier::is_live(*record, now, options_.barriers)) out.live.push_back(*std::move(record));
-  }));
+  out.live = SYZYGY_TRY(barrier_list_.live_among(page));
   if (page.size() == limit) out.last = page.back().key.substr(kBarrierPrefix.size());
   return out;
 }
@@ -352,7 +378,6 @@ Health EngineOfLanes::health() const {
   health.store_warning = store_.unsafe_setting();
   health.frozen_targets = counters_->frozen.load();
   health.resynchronising_targets = counters_->resynchronising.load();
-  health.format = counters_->format.load();
   if (!running()) {
     health.why = "the daemon is starting or shutting down";
     return health;

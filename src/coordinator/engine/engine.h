@@ -6,18 +6,18 @@
 // find out. Renewals wait up to Options::renew_window so that those of one record share a commit; renew_after
 // (heartbeat.h) aligns them. The engine sends itself Ticks when leases, deadlines and linger periods expire.
 //
-// Threads: every public function may be called from any thread. Only start(), stop(), list(), now() and events() block
-// on the store. Each callback is called exactly once, on an engine thread, or immediately if a limit rejects the call.
-// Callbacks must not block; they may call the engine but not stop it.
-// Errors: kUnavailable (store unreachable or engine stopping; retry_after is set), kResourceExhausted (a named limit),
-// kInternal TARGET_FROZEN (an invariant failed; only this target is frozen, and a replay file has the record and
-// commands).
+// Threads: every public function may be called from any thread. Only start(), stop() and the functions that return
+// stored data directly block on the store. Each callback is called exactly once, on an engine thread, or immediately if
+// a limit rejects the call. Callbacks must not block; they may call the engine but not stop it. Errors: kUnavailable
+// (store unreachable or engine stopping; retry_after is set), kResourceExhausted (a named limit), kInternal
+// TARGET_FROZEN (an invariant failed; only this target is frozen, and a replay file has the record and commands).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,7 +34,8 @@ namespace syzygy::engine {
 
 // One committed state of a target. Immutable, and shared by all readers.
 struct TargetState {
-  std::string epoch;  // changes when the store is restored or reset
+  std::string epoch;   // changes when the store is restored or reset
+  std::string commit;  // identifies the stored version; empty if there is none
   round::Record record;
   Instant at;  // the store's time at which it was committed
   bool frozen = false;
@@ -56,6 +57,7 @@ struct Update {
   TargetStatePtr state;
   std::shared_ptr<const std::vector<round::Event>> events;
   bool gap = false;
+  bool is_initial = false;  // start() found this state in the store; it is not a change
 };
 
 struct BarrierAnswer {
@@ -77,14 +79,15 @@ using SubscriptionPtr = std::unique_ptr<Subscription>;
 struct Options {
   round::Settings rounds;
   barrier::Settings barriers;
-  std::string boot;                        // random ID of this daemon start, used in Grace
-  std::size_t lanes = 1;                   // 1 for the embedded store: one writer, one group commit
+  std::string boot;  // random ID of this daemon start, used in Grace
+  // 1 for the embedded store: one writer, one group commit. The first of several on a shared store only polls.
+  std::size_t lanes = 1;
   Duration renew_window{250};              // at most; never more than a tenth of Settings::lease
   Duration poll{2'000};                    // interval for finding lost hints and retrying the store
   std::size_t mailbox_max = 20'000;        // commands waiting for one lane; beyond: kResourceExhausted MAILBOX_FULL
   std::size_t waiters_max = 20'000;        // subscriptions and pending waits; beyond: kResourceExhausted WAITERS_LIMIT
   std::uint64_t history_max = 50'000;      // newest events that each target keeps; 0: all of them
-  std::size_t cache_bytes_max = 16 << 20;  // per lane: encoded size of idle cached records
+  std::size_t cache_bytes_max = 16 << 20;  // per lane: encoded size of cached active records (slot_cache.h)
   std::string replay_directory;            // where to write replay files; empty: write none
 };
 
@@ -96,8 +99,7 @@ struct Health {
   std::string lineage;        // Store::lineage()
   std::string store_warning;  // Store::unsafe_setting(); the engine keeps running
   std::size_t frozen_targets = 0;
-  std::size_t resynchronising_targets = 0;     // among those in memory, which includes all with waiters
-  std::size_t format = round::kRecordVersion;  // the highest that this daemon writes (store_format.h)
+  std::size_t resynchronising_targets = 0;  // among those in memory, which includes all with waiters
 };
 
 // Counters and timings, for /metrics: read at any time from any thread.
@@ -128,8 +130,11 @@ class Engine {
   using OnUpdate = std::function<void(const Update&)>;
   using OnState = std::function<void(Result<TargetStatePtr>)>;
 
-  // Reads every live record once, extends leases by a grace period and handles due timers. Returns store errors.
-  virtual Result<void> start() = 0;
+  // Reads every record once, and then extends leases by a grace period and handles due timers. Returns store errors.
+  // Until it has returned, calls are refused as after stop(). `observer` gets each target that it finds, and from then
+  // until stop() the same updates as watch_all().
+  virtual Result<void> start(OnUpdate observer) = 0;
+  Result<void> start() { return start({}); }
 
   // In order: rejects new commands, fails every waiter with kUnavailable SHUTTING_DOWN, drains the lanes and joins
   // them.
@@ -160,8 +165,17 @@ class Engine {
   // Sends an update, without events, whenever a target under `prefix` changes or the store loses it.
   virtual Result<SubscriptionPtr> watch_all(const std::string& prefix, OnUpdate sink) = 0;
 
-  virtual Result<std::vector<TargetStatePtr>> list(std::string_view prefix, std::string_view after,
-                                                   std::size_t limit) = 0;
+  // Up to `limit` of the store's targets under `prefix` after `after`, in order. It reads no record.
+  struct StoredTarget {
+    std::string name;
+    std::string commit;  // as in TargetState
+  };
+  virtual Result<std::vector<StoredTarget>> scan_targets(std::string_view prefix, std::string_view after,
+                                                         std::size_t limit) = 0;
+  // Visits the stored states of these targets, without caching them. A damaged one is frozen. kUnavailable
+  // LIST_INTERRUPTED if the store lacks one.
+  virtual Result<void> read_targets(std::span<const std::string> names,
+                                    const std::function<void(const TargetState&)>& visit) = 0;
   virtual Result<std::vector<round::Event>> events(const TargetName& target, Revision after, std::size_t limit) = 0;
 
   // Scans `limit` barriers under `prefix` after `after`, and returns the live ones (barrier.h).
@@ -171,7 +185,7 @@ class Engine {
   };
   virtual Result<Barriers> barriers(std::string_view prefix, std::string_view after, std::size_t limit) = 0;
 
-  // The store's time, which determines lease expiry. Blocks on the store, like list().
+  // The store's time, which determines lease expiry. Blocks on the store.
   virtual Result<Instant> now() = 0;
 
   [[nodiscard]] virtual const Options& options() const = 0;

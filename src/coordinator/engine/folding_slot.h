@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <memory>
 #include <utility>
 
 #include "base/name.h"
@@ -35,7 +36,7 @@ class FoldingSlot : public Slot {
   void tick() final { tick_ = true; }
 
   [[nodiscard]] bool has_commands() const final {
-    return !commands_.empty() || tick_ || !grace_.empty() || reminder_.has_value();
+    return !commands_.empty() || tick_ || !grace_.empty() || reminder_ != nullptr;
   }
   [[nodiscard]] bool only_renewals() const final {
     return renewals_ == commands_.size() && renewals_ > 0 && !tick_ && grace_.empty() && !reminder_;
@@ -58,34 +59,34 @@ class FoldingSlot : public Slot {
     }
     own_ = static_cast<std::ptrdiff_t>(own.size());
     commands_.insert(commands_.begin(), own.begin(), own.end());
-    decision_ = decide();
-    if (!decision_.broken.empty()) {
+    decision_ = std::make_unique<Decision>(decide());
+    if (!decision_->broken.empty()) {
       freeze_broken();
       return {};
     }
     commands_.erase(commands_.begin(), commands_.begin() + own_);
-    decision_.replies.erase(decision_.replies.begin(), decision_.replies.begin() + own_);
-    if (!decision_.changed) return {Folded::Kind::kUnchanged};
-    std::string bytes = Machine::encode(decision_.record);
+    decision_->replies.erase(decision_->replies.begin(), decision_->replies.begin() + own_);
+    if (!decision_->changed) return {Folded::Kind::kUnchanged};
+    std::string bytes = Machine::encode(decision_->record);
     encoded_bytes_ = bytes.size();
     return {Folded::Kind::kChanged, store::Change{.key = key_,
                                                   .expected = version_,
                                                   .bytes = std::move(bytes),
-                                                  .history = Machine::rows(decision_),
-                                                  .history_floor = Machine::floor(decision_, lane_.options()),
-                                                  .hint = Machine::is_seen(record(), decision_)}};
+                                                  .history = Machine::rows(*decision_),
+                                                  .history_floor = Machine::floor(*decision_, lane_.options()),
+                                                  .hint = Machine::is_seen(record(), *decision_)}};
   }
 
   void committed(const store::Version& version) final {
     version_ = version;
     bytes_ = encoded_bytes_;
-    adopt(std::move(decision_.record));
-    learn_probing();
+    adopt(std::move(decision_->record));
+    learn_use();
     settle();
   }
 
   void settle() final {
-    wake_at_ = decision_.wake_at;
+    wake_at_ = decision_->wake_at;
     tick_ = false;
     grace_.clear();
     reminder_.reset();
@@ -93,11 +94,12 @@ class FoldingSlot : public Slot {
     if (attempts > 0) lane_.counters().answered_after(std::exchange(attempts, 0), askers_.size());
     const std::vector<Command> commands = std::exchange(commands_, {});
     std::vector<Asker> askers = std::exchange(askers_, {});
-    release(std::exchange(decision_, {}), std::move(askers), commands);
+    const std::unique_ptr<Decision> decision = std::move(decision_);
+    release(std::move(*decision), std::move(askers), commands);
   }
 
   void refuse(const Error& error) final {
-    decision_ = {};
+    decision_.reset();
     attempts = 0;
     // Callbacks may call the engine, but their commands go through the mailbox, so the queue cannot change here.
     for (Asker& asker : std::exchange(askers_, {})) {
@@ -123,7 +125,7 @@ class FoldingSlot : public Slot {
   // Call when the stored record is older than one seen here. `reminder` goes first in every fold until one is
   // committed.
   void remind(Command reminder) {
-    if (!reminder_) reminder_ = std::move(reminder);
+    if (!reminder_) reminder_ = std::make_unique<Command>(std::move(reminder));
   }
 
   // REQUIRES: loaded().
@@ -136,7 +138,7 @@ class FoldingSlot : public Slot {
 
   // Computes the next wake-up time of a freshly loaded record, without changing it.
   void learn_wake(const Record& loaded) {
-    learn_probing();
+    learn_use();
     try {
       wake_at_ = Machine::step(loaded, {}, loaded.now, lane_).wake_at;
     } catch (const std::exception& e) {
@@ -157,7 +159,8 @@ class FoldingSlot : public Slot {
     return found;
   }
 
-  void learn_probing() {
+  void learn_use() {
+    use_ = Machine::use_of(record(), lane_);
     probing_ = std::nullopt;
     Machine::for_each_lease(record(), [this](const Lease& lease) {
       if (lease.graced) return;
@@ -181,12 +184,12 @@ class FoldingSlot : public Slot {
 
   // Commits nothing, writes a replay file and freezes only this record.
   void freeze_broken() {
-    std::string why = "an invariant failed (" + decision_.broken + ")";
+    std::string why = "an invariant failed (" + decision_->broken + ")";
     const Options& options = lane_.options();
     if (!options.replay_directory.empty()) {
       Replay replay;
       replay.is_barrier = Machine::kIsBarrier;
-      replay.broken = decision_.broken;
+      replay.broken = decision_->broken;
       replay.now = lane_.now();
       replay.round_settings = lane_.rounds();
       replay.barrier_settings = options.barriers;
@@ -206,13 +209,14 @@ class FoldingSlot : public Slot {
   std::size_t renewals_ = 0;   // how many of the commands are renewals
   bool tick_ = false;
   std::string grace_;
-  std::optional<Command> reminder_;
-  std::ptrdiff_t own_ = 0;  // number of the engine's own commands at the front
-  Decision decision_;       // folded, not committed yet
+  // This and `decision_` are on the heap, because a slot stays in memory for as long as its record has a timer.
+  std::unique_ptr<Command> reminder_;
+  std::ptrdiff_t own_ = 0;              // number of the engine's own commands at the front
+  std::unique_ptr<Decision> decision_;  // folded, not committed yet
   std::size_t encoded_bytes_ = 0;
 
   void for_each_milestone(const std::function<void(const std::string&)>& visit) const final {
-    Machine::for_each_milestone(decision_, visit);
+    Machine::for_each_milestone(*decision_, visit);
   }
 };
 

@@ -9,7 +9,6 @@
 
 #include "base/kill_point.h"
 #include "base/reasons.h"
-#include "engine/store_format.h"
 
 namespace syzygy::engine {
 namespace {
@@ -18,18 +17,22 @@ namespace {
 constexpr Duration kRetryInterval{500};
 // Each conflict means that another daemon committed. After this many in a row, the commands fail with STORE_CONTENDED.
 constexpr int kAttemptsMax = 50;
-constexpr int kEvictionsPerTurn = 64;
+// While this many slots have work, the timers of records that are not in memory wait, so that few are loaded at once.
+constexpr std::size_t kBusySlotsForTimersMax = 64;
 // The minimum delay before repeating a wake-up that changed nothing.
 constexpr Duration kIdleWake{100};
 // A sidecar's attempt to report outlasts a shorter stall.
 constexpr Duration kReportPatience{5'000};
 constexpr Instant kOutageOngoing{};
 
-bool has_version(const Slot& slot, const std::optional<store::Version>& version) {
-  return slot.loaded() && version && slot.version() == version;
-}
-
 bool is_busy(const Slot& slot) { return !slot.idle() || slot.is_scheduled || slot.is_renewing || slot.is_deferred; }
+
+std::vector<std::string> keys_of(const std::vector<Slot*>& slots) {
+  std::vector<std::string> keys;
+  keys.reserve(slots.size());
+  for (const Slot* slot : slots) keys.push_back(slot->key());
+  return keys;
+}
 
 void refuse_commands(Slot& slot, const Error& error) {
   slot.refuse(error);
@@ -133,7 +136,6 @@ round::Settings Lane::rounds() const {
   round::Settings rounds = options_.rounds;
   rounds.quiet_until = quiet_until_;
   rounds.outage_ended = outage_ended_;
-  rounds.format = counters_->format.load(std::memory_order_relaxed);
   return rounds;
 }
 
@@ -190,7 +192,7 @@ std::optional<Steady> Lane::next_turn() const {
   std::optional<Steady> next;
   const auto at = [&](Steady when) { next = std::min(next.value_or(when), when); };
   // While the store is unreachable, work that needs it waits for the retry.
-  if (!down_since_) {
+  if (!down_since_ && !is_loading()) {
     if (!wakes_.empty()) at(to_steady(wakes_.begin()->at));
     if (poll_at_) at(*poll_at_);
     if (const auto probe = probe_time()) at(*probe);
@@ -244,10 +246,12 @@ void Lane::turn() {
     // Nothing in this turn needs the store.
   } else if (reach_store()) {
     reload_changed();
-    start_grace_period();  // before any fold, which could expire a lease
-    tick_due_slots();
-    process_slots();
-    poll();
+    if (!is_loading()) {
+      start_grace_period();  // before any fold, which could expire a lease
+      tick_due_slots();
+      process_slots();
+      poll();
+    }
   } else {
     refuse_slots();
   }
@@ -257,8 +261,8 @@ void Lane::turn() {
   update_touched();
   evict();
   if (startup_ && startup_->done) {
-    startup_->done->set_value(startup_->result);
-    startup_.reset();
+    std::exchange(startup_->done, nullptr)->set_value(startup_->result);
+    if (!startup_->is_loading) startup_.reset();
   }
 }
 
@@ -355,14 +359,17 @@ void Lane::take(CancelWait& item) {
 }
 
 void Lane::take(Changed& item) {
-  const auto found = slots_.find(item.key);
-  if (found != slots_.end() && has_version(*found->second, item.version)) return;  // usually this lane's own commit
-  changed_.push_back(std::move(item));
+  if (is_current(item.key, item.version)) return;  // usually this lane's own commit
+  const auto [queued, is_new] = changed_.try_emplace(std::move(item.key), item.version);
+  if (queued->second != item.version) queued->second = std::nullopt;  // hints can arrive out of order
 }
 
-void Lane::take(EndStartup& item) {
+void Lane::take(StartupStep& item) {
   assert(startup_ && !startup_->done);
   startup_->done = std::move(item.done);
+  startup_->is_loading = !item.is_last;
+  for (std::string& key : item.keys) changed_[std::move(key)] = std::nullopt;
+  outage_ended_ = kOutageOngoing;
 }
 
 void Lane::take(Stop&) { stopping_ = true; }
@@ -384,7 +391,7 @@ bool Lane::reach_store() {
   detect_failover();
   detect_clock_jumps();  // after reading now_, so that now_ cannot include an undetected suspend
   // Only a read proves that the store is available; its clock does not.
-  if ((down_since_ || probe_is_due()) && !read(std::string(kTargetPrefix))) return false;
+  if (const std::string absent(kTargetPrefix); (down_since_ || probe_is_due()) && !read({&absent, 1})) return false;
   update_outage_end();  // while down_since_ is still set
   if (down_since_) {
     if (steady_now_ - *down_since_ > ClockWatch::kTolerance) grace_due_ = true;
@@ -406,7 +413,7 @@ void Lane::detect_failover() {
   if (before.empty() || before == store_identity_) return;
   quiet_until_ = now_ + options_.rounds.lease;
   for (const auto& [key, slot] : slots_) {
-    if (slot->loaded()) changed_.push_back(Changed{key, std::nullopt});
+    if (slot->loaded()) changed_[key] = std::nullopt;
   }
   grace_due_ = true;
 }
@@ -458,67 +465,66 @@ Error Lane::unavailable(StoreFault fault) const {
       {{"summary", summary}});
 }
 
-// ---- loading ----
-
-Result<std::optional<store::Loaded>> Lane::read(const std::string& key) {
-  const Duration sent = time_.boot();
-  auto loaded = store_.load(key);
-  if (loaded) {
-    liveness_->answered(sent, time_.boot());
-  } else {
-    store_failed(loaded.error());
-  }
-  return loaded;
+Error Lane::for_caller(const Error& of_read) const {
+  return of_read.code == ErrorCode::kUnavailable ? unavailable() : of_read;
 }
 
-// Fails if the store does, or if the record cannot be decoded. Only the latter freezes the slot.
-Result<void> Lane::load(Slot& slot, Slot::LoadCause cause) {
-  touched_.add(slot);
-  auto loaded = SYZYGY_TRY(read(slot.key()));
-  return slot.take(std::move(loaded), cause);
+// ---- loading ----
+
+Result<std::vector<std::optional<store::Loaded>>> Lane::read(std::span<const std::string> keys) {
+  const Duration sent = time_.boot();
+  auto records = store_.load_all(keys);
+  if (records) {
+    liveness_->answered(sent, time_.boot());
+  } else {
+    store_failed(records.error());
+  }
+  return records;
+}
+
+// If the store has failed earlier in this turn, it is not waited for again.
+void Lane::read_each(std::span<const std::string> keys, const OnRecordRead& visit) {
+  const auto load = [this](std::span<const std::string> batch) {
+    return down_since_ ? std::unexpected(unavailable()) : read(batch);
+  };
+  read_in_batches(keys, load, visit);
+}
+
+// Whether reading the key would tell this lane nothing, given that the store has `version`, or an unknown one.
+bool Lane::is_current(const std::string& key, const std::optional<store::Version>& version) const {
+  const auto found = slots_.find(key);
+  if (found == slots_.end()) return !key.starts_with(kTargetPrefix) && !key.starts_with(kBarrierPrefix);
+  const Slot& slot = *found->second;
+  return slot.frozen() || (slot.loaded() && version && slot.version() == version);
 }
 
 // Loads the records that another user of the store changed or, at startup, all records.
 void Lane::reload_changed() {
-  for (Changed& change : std::exchange(changed_, {})) {
-    if (down_since_) {
-      changed_.push_back(std::move(change));  // an earlier read in this loop failed
-    } else if (change.key == kFormatKey) {
-      reload_format(std::move(change));
-    } else {
-      reload_record(std::move(change));
-    }
+  std::vector<std::string> keys;
+  for (const auto& [key, version] : std::exchange(changed_, {})) {
+    if (!is_current(key, version)) keys.push_back(key);
   }
+  read_each(keys, [&](std::size_t index, RecordRead stored) {
+    if (stored) return reload(*slot_of(keys[index]), *std::move(stored));
+    // The poll has recorded this version and will not report it again, but local watchers still need the change.
+    changed_[keys[index]] = std::nullopt;
+    schedule_retry();
+  });
 }
 
-void Lane::reload_format(Changed change) {
-  const auto loaded = read(change.key);
-  if (!loaded) return reload_later(std::move(change));
-  if (*loaded) counters_->raise_format(parse_format((*loaded)->bytes));
-}
-
-void Lane::reload_record(Changed change) {
-  Slot* slot = slot_of(change.key);
-  if (slot == nullptr || slot->frozen() || has_version(*slot, change.version)) return;
-  const auto loaded = load(*slot, startup_ ? Slot::LoadCause::kNeeded : Slot::LoadCause::kChangedElsewhere);
-  if (slot->has_commands()) schedule(*slot);  // the record regressed
-  if (slot->frozen()) {
-    // A record from a newer version stops the startup. A damaged record freezes only its own target.
-    if (!loaded && loaded.error().reason == reasons::kRecordNewer) fail_startup(loaded.error());
-  } else if (!loaded) {
-    reload_later(std::move(change));  // local watchers still need the change
-  } else if (startup_ && slot->wake_at()) {
-    slot->extend_leases(options_.boot);  // their holders could not renew while this daemon was down
-    schedule(*slot);
-  }
-}
-
-// The poll has already recorded this version and will not report it again.
-void Lane::reload_later(Changed change) {
-  schedule_retry();
-  const auto queued = std::ranges::find(changed_, change.key, &Changed::key);
-  if (queued == changed_.end()) return changed_.push_back(std::move(change));
-  queued->version = std::move(change.version);
+// May destroy the slot, and others that have no work in this turn.
+void Lane::reload(Slot& slot, std::optional<store::Loaded> stored) {
+  const auto cause = startup_ ? Slot::LoadCause::kStartup : Slot::LoadCause::kChangedElsewhere;
+  const auto taken = slot.take(std::move(stored), cause);
+  // A record from a newer version stops the startup. A damaged record freezes only its own target.
+  if (!taken && taken.error().reason == reasons::kRecordNewer) fail_startup(taken.error());
+  // Their holders could not renew while this daemon was down.
+  if (startup_ && slot.use() == Use::kActive && slot.wake_at()) slot.extend_leases(options_.boot);
+  if (slot.has_commands()) schedule(slot);  // also if the record has regressed
+  if (slot.is_touched) return;
+  // At once, because all the records of a store may be loaded in one turn.
+  update(slot);
+  evict();
 }
 
 // ---- leases ----
@@ -526,10 +532,12 @@ void Lane::reload_later(Changed change) {
 // Until the period ends, each record has its leases extended by one full term before it is next folded. That includes
 // records that are unknown or have no lease now, because leases that another daemon granted are affected too.
 void Lane::start_grace_period() {
-  if (!std::exchange(grace_due_, false) || startup_) return;  // reload_record() extends the leases at startup
+  if (!std::exchange(grace_due_, false) || startup_) return;  // reload() extends the leases at startup
   grace_id_ = new_grace();
   grace_until_ = steady_now_ + std::max(options_.rounds.lease, options_.rounds.lease_unfenced);
-  for (const auto& [at, slot] : wakes_) schedule(*slot);
+  for (const auto& [at, slot] : wakes_) {
+    if (slot->use() == Use::kActive) schedule(*slot);
+  }
 }
 
 void Lane::extend_leases_once(Slot& slot) {
@@ -541,6 +549,11 @@ void Lane::extend_leases_once(Slot& slot) {
 void Lane::tick_due_slots() {
   for (const auto& [at, slot] : wakes_) {
     if (at > now_) break;
+    const bool can_wait = !slot->loaded() && slot->use() != Use::kActive;
+    if (can_wait && scheduled_.size() + deferred_.size() >= kBusySlotsForTimersMax) {
+      touched_.add(*slot);  // which postpones its timer
+      continue;
+    }
     slot->tick();
     schedule(*slot);
   }
@@ -554,9 +567,16 @@ void Lane::process_slots() {
   for (int attempt = 0; !open.empty(); ++attempt) {
     std::vector<Slot*> folded;
     std::vector<store::Change> changes;  // one for each of `folded`
-    std::vector<Slot*> stale;
+    std::vector<Slot*> unchanged;
+    load_missing(open);
     for (Slot* slot : open) {
-      if (!prepare_fold(*slot, attempt)) continue;
+      if (!slot->loaded()) continue;
+      if (attempt == kAttemptsMax) {
+        refuse_and_defer(*slot, retryable("STORE_CONTENDED",
+                                          "another daemon kept changing the same record; retry the same request"));
+        continue;
+      }
+      extend_leases_once(*slot);
       Slot::Folded fold = slot->fold();
       switch (fold.kind) {
         case Slot::Folded::Kind::kChanged:  // its reads wait for the commit
@@ -564,53 +584,53 @@ void Lane::process_slots() {
           changes.push_back(std::move(fold.change));
           break;
         case Slot::Folded::Kind::kUnchanged:
-          settle_unchanged(*slot, stale);
-          [[fallthrough]];
+          unchanged.push_back(slot);
+          break;
         case Slot::Folded::Kind::kNothing:
           slot->serve_reads(nullptr);
           break;
       }
     }
+    const std::vector<Slot*> stale = settle_unchanged(unchanged);
+    for (Slot* slot : unchanged) slot->serve_reads(nullptr);
     open = changes.empty() ? std::vector<Slot*>{} : commit(folded, changes);
     open.insert(open.end(), stale.begin(), stale.end());
   }
 }
 
-// Returns false if the slot cannot be folded now. Its commands have then been refused.
-bool Lane::prepare_fold(Slot& slot, int attempt) {
-  if (!slot.loaded()) {
-    if (down_since_) {  // it failed earlier in this turn; do not wait for it once per slot
-      refuse_and_defer(slot, unavailable());
-      return false;
+// Refuses the commands of the slots that it cannot load. A record that cannot be decoded freezes its slot instead.
+void Lane::load_missing(const std::vector<Slot*>& slots) {
+  std::vector<Slot*> missing = slots;
+  std::erase_if(missing, [](const Slot* slot) { return slot->loaded(); });
+  read_each(keys_of(missing), [&](std::size_t index, RecordRead stored) {
+    Slot& slot = *missing[index];
+    if (stored) {
+      std::ignore = slot.take(*std::move(stored), Slot::LoadCause::kNeeded);
+      return;
     }
-    if (const auto loaded = load(slot, Slot::LoadCause::kNeeded); !loaded && !slot.frozen()) {
-      const bool is_outage = loaded.error().code == ErrorCode::kUnavailable;
-      refuse_commands(slot, is_outage ? unavailable() : loaded.error());
-      if (is_outage || !slot.idle()) defer(slot);  // after another error, only for the sake of its waiters and timers
-      return false;
-    }
-  }
-  if (attempt == kAttemptsMax) {
-    refuse_and_defer(
-        slot, retryable("STORE_CONTENDED", "another daemon kept changing the same record; retry the same request"));
-    return false;
-  }
-  extend_leases_once(slot);
-  return true;
+    refuse_commands(slot, for_caller(stored.error()));
+    // After another error than an outage, only for the sake of its waiters and timers.
+    if (stored.error().code == ErrorCode::kUnavailable || !slot.idle()) defer(slot);
+  });
 }
 
 // A reply that changes nothing is not validated by a commit. On a shared store, reread the record instead; otherwise a
-// party that joined through another daemon would be reported as unknown. Adds the slot to `stale` if it was outdated.
-void Lane::settle_unchanged(Slot& slot, std::vector<Slot*>& stale) {
-  if (!store_.shared()) return slot.settle();
-  auto loaded = read(slot.key());
-  if (!loaded) {
-    return refuse_and_defer(slot, loaded.error().code == ErrorCode::kUnavailable ? unavailable() : loaded.error());
+// party that joined through another daemon would be reported as unknown. Returns the slots that were outdated.
+std::vector<Slot*> Lane::settle_unchanged(const std::vector<Slot*>& slots) {
+  std::vector<Slot*> stale;
+  if (!store_.shared()) {
+    for (Slot* slot : slots) slot->settle();
+    return stale;
   }
-  const auto version = *loaded ? std::optional((*loaded)->version) : std::nullopt;
-  if (version == slot.version()) return slot.settle();
-  std::ignore = slot.take(*std::move(loaded), Slot::LoadCause::kNeeded);
-  stale.push_back(&slot);
+  read_each(keys_of(slots), [&](std::size_t index, RecordRead stored) {
+    Slot& slot = *slots[index];
+    if (!stored) return refuse_and_defer(slot, for_caller(stored.error()));
+    const auto version = *stored ? std::optional((*stored)->version) : std::nullopt;
+    if (version == slot.version()) return slot.settle();
+    std::ignore = slot.take(*std::move(stored), Slot::LoadCause::kNeeded);
+    stale.push_back(&slot);
+  });
+  return stale;
 }
 
 // Returns the slots that must be folded again on the current stored record.
@@ -736,28 +756,24 @@ void Lane::arm(std::set<Wake>& in, std::optional<Instant>& armed, std::optional<
 
 void Lane::update_touched() {
   for (TargetSlot* slot : std::exchange(sweeps_, {})) slot->sweep_closed_sinks();
-  for (Slot* slot : touched_.take()) {
-    if (store_.shared() && slot->loaded()) seen_->note(slot->key(), slot->version());
-
-    std::optional<Instant> wake = slot->wake_at();
-    if (wake && *wake <= now_) wake = now_ + kIdleWake;
-    arm(wakes_, slot->armed, wake, *slot);
-    arm(probes_, slot->probed_from, slot->probing() ? std::optional(slot->probing()->from) : std::nullopt, *slot);
-
-    uncache(*slot);
-    if (slot->loaded() && slot->version()) {
-      slot->cached = cached_.insert(cached_.end(), {slot, slot->bytes()});
-      cached_bytes_ += slot->bytes();
-    } else {
-      drop_if_unused(*slot);
-    }
-  }
+  for (Slot* slot : touched_.take()) update(*slot);
 }
 
-void Lane::uncache(Slot& slot) {
-  if (!slot.cached) return;
-  cached_bytes_ -= (*slot.cached)->bytes;
-  cached_.erase(*std::exchange(slot.cached, std::nullopt));
+// Brings the timers and the cache up to date with the slot, which it may destroy.
+void Lane::update(Slot& slot) {
+  if (store_.shared() && slot.loaded()) seen_->note(slot.key(), slot.version());
+
+  std::optional<Instant> wake = slot.wake_at();
+  if (wake && *wake <= now_) wake = now_ + kIdleWake;
+  arm(wakes_, slot.armed, wake, slot);
+  arm(probes_, slot.probed_from, slot.probing() ? std::optional(slot.probing()->from) : std::nullopt, slot);
+
+  cache_.remove(slot);
+  if (slot.loaded() && slot.version()) {
+    cache_.add(slot);
+  } else {
+    drop_if_unused(slot);
+  }
 }
 
 // A slot with a pending wake-up stays, without its record.
@@ -767,16 +783,11 @@ void Lane::drop_if_unused(Slot& slot) {
 }
 
 void Lane::evict() {
-  for (int n = 0; n < kEvictionsPerTurn && cached_bytes_ > options_.cache_bytes_max && !cached_.empty(); ++n) {
-    Slot& slot = *cached_.front().slot;
-    if (is_busy(slot)) {
-      cached_.splice(cached_.end(), cached_, cached_.begin());
-      continue;
-    }
-    uncache(slot);
-    slot.unload();
-    slot.shrink();
-    drop_if_unused(slot);
+  const auto is_needed = [](const Slot& slot) { return is_busy(slot) || slot.is_touched; };
+  while (Slot* slot = cache_.take_excess(is_needed)) {
+    slot->unload();
+    slot->shrink();
+    drop_if_unused(*slot);
   }
 }
 

@@ -1,13 +1,14 @@
 // lane.h - a thread that owns the records whose keys hash to it. No other thread touches their slots.
 //
-// Each turn takes all queued items, reads the store's clock once, loads missing records, folds, commits everything in
-// one call and sends the replies. After a conflict or an unknown commit it repeats with the same commands. While the
-// store is unreachable, commands are rejected immediately, waits stay open, and the lane retries at an interval.
+// Each turn takes all queued items, reads the store's clock once, loads missing records in batches, folds, commits
+// everything in one call and sends the replies. After a conflict or an unknown commit it repeats with the same
+// commands. While the store is unreachable, commands are rejected immediately, waits stay open, and the lane retries at
+// an interval.
 #pragma once
 
 #include <atomic>
 #include <future>
-#include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -22,7 +23,9 @@
 #include "engine/clock_watch.h"
 #include "engine/counters.h"
 #include "engine/mailbox.h"
+#include "engine/record_batches.h"
 #include "engine/seen_versions.h"
+#include "engine/slot_cache.h"
 #include "engine/target_slot.h"
 
 namespace syzygy::engine {
@@ -68,19 +71,22 @@ struct Unwatch {
 struct CancelWait {
   WaitId id = 0;
 };
-// Another user of the store changed `key`, or it was found at startup.
+// Another user of the store changed `key`.
 struct Changed {
   std::string key;
   std::optional<store::Version> version;
 };
-// Sent once. Completes when all earlier items have been processed, with the store's error if one failed.
-struct EndStartup {
-  std::shared_ptr<std::promise<Result<void>>> done;
+// A lane starts in two steps. The first only reads the records, and the last extends their leases and starts the
+// timers.
+struct StartupStep {
+  std::vector<std::string> keys = {};  // NOLINT(readability-redundant-member-init): so that a list may leave it out
+  bool is_last = false;
+  std::shared_ptr<std::promise<Result<void>>> done = nullptr;  // gets the store's error, if it failed
 };
 struct Stop {};
 
 using Item = std::variant<ToTarget, ToBarrier, ReadTarget, WaitForTarget, WatchTarget, Unwatch, CancelWait, Changed,
-                          EndStartup, Stop>;
+                          StartupStep, Stop>;
 
 // The watchers of all targets. Shared by the lanes.
 class Audience {
@@ -148,14 +154,16 @@ class Lane final : public LaneSide {
       return std::exchange(slots_, {});
     }
     [[nodiscard]] bool empty() const { return slots_.empty(); }
+    [[nodiscard]] std::size_t size() const { return slots_.size(); }
 
    private:
     std::vector<Slot*> slots_;
   };
 
   struct Startup {
-    std::shared_ptr<std::promise<Result<void>>> done;  // set by EndStartup
+    std::shared_ptr<std::promise<Result<void>>> done;  // of the step that this turn has taken
     Result<void> result;                               // the first error
+    bool is_loading = true;                            // the last step has not come yet
   };
   enum class StoreFault : std::uint8_t { kUnreachable, kReadOnly };
 
@@ -179,6 +187,7 @@ class Lane final : public LaneSide {
   [[nodiscard]] std::optional<Steady> probe_time() const;
   [[nodiscard]] bool probe_is_due() const { return probe_time().value_or(Steady::max()) <= steady_now_; }
   static void arm(std::set<Wake>& in, std::optional<Instant>& armed, std::optional<Instant> at, Slot& slot);
+  [[nodiscard]] bool is_loading() const { return startup_ && startup_->is_loading; }
   [[nodiscard]] bool needs_store() const;
   void turn_at(std::optional<Steady> expected);
   void turn();
@@ -190,7 +199,7 @@ class Lane final : public LaneSide {
   void take(Unwatch& item);
   void take(CancelWait& item);
   void take(Changed& item);
-  void take(EndStartup& item);
+  void take(StartupStep& item);
   void take(Stop& item);
   void schedule(Slot& slot);
   void defer(Slot& slot);
@@ -206,20 +215,20 @@ class Lane final : public LaneSide {
   void store_failed(const Error& error);
   void fail_startup(const Error& error);
   [[nodiscard]] Error unavailable(StoreFault fault = StoreFault::kUnreachable) const;
+  [[nodiscard]] Error for_caller(const Error& of_read) const;
 
-  Result<std::optional<store::Loaded>> read(const std::string& key);
-  Result<void> load(Slot& slot, Slot::LoadCause cause);
+  Result<std::vector<std::optional<store::Loaded>>> read(std::span<const std::string> keys);
+  void read_each(std::span<const std::string> keys, const OnRecordRead& visit);
+  [[nodiscard]] bool is_current(const std::string& key, const std::optional<store::Version>& version) const;
   void reload_changed();
-  void reload_format(Changed change);
-  void reload_record(Changed change);
-  void reload_later(Changed change);
+  void reload(Slot& slot, std::optional<store::Loaded> stored);
   void start_grace_period();
   void extend_leases_once(Slot& slot);
   void tick_due_slots();
 
   void process_slots();
-  bool prepare_fold(Slot& slot, int attempt);
-  void settle_unchanged(Slot& slot, std::vector<Slot*>& stale);
+  void load_missing(const std::vector<Slot*>& slots);
+  std::vector<Slot*> settle_unchanged(const std::vector<Slot*>& slots);
   std::vector<Slot*> commit(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes);
   std::vector<Slot*> commit_failed(const std::vector<Slot*>& folded, const std::vector<store::Change>& changes,
                                    const Error& error);
@@ -230,7 +239,7 @@ class Lane final : public LaneSide {
   void end_all_waits();
   void poll();
   void update_touched();
-  void uncache(Slot& slot);
+  void update(Slot& slot);
   void drop_if_unused(Slot& slot);
   void evict();
 
@@ -256,8 +265,8 @@ class Lane final : public LaneSide {
   Queue<&Slot::is_scheduled> scheduled_;  // to be folded or read in this turn
   Queue<&Slot::is_renewing> renewing_;    // with renewals only: to be folded at renewals_at_
   std::optional<Steady> renewals_at_;
-  Queue<&Slot::is_deferred> deferred_;  // to be scheduled again at retry_at_
-  std::vector<Changed> changed_;
+  Queue<&Slot::is_deferred> deferred_;                            // to be scheduled again at retry_at_
+  std::map<std::string, std::optional<store::Version>> changed_;  // to be read again, unless the slot has that version
   Queue<&Slot::is_touched> touched_;  // timers and cache entries to update at the end of the turn
   std::vector<TargetSlot*> sweeps_;   // with closed watchers
   std::set<WaitId> cancelled_;        // in this turn, before they began to wait
@@ -269,9 +278,8 @@ class Lane final : public LaneSide {
     Steady deadline;
   };
   std::unordered_map<WaitId, Waiting> waits_;
-  std::list<CacheEntry> cached_;  // least recently used first
-  std::size_t cached_bytes_ = 0;
-  std::optional<Startup> startup_ = Startup{};  // until the end of the turn that takes EndStartup
+  SlotCache cache_{options_.cache_bytes_max};
+  std::optional<Startup> startup_ = Startup{};  // until the end of the turn that takes the last StartupStep
 
   Instant now_;
   Steady now_at_{};  // when now_ was read

@@ -19,7 +19,7 @@ namespace syzygy::engine {
 namespace {
 
 constexpr std::string_view kMagic = "syzygy-replay";
-constexpr std::uint64_t kReplayVersion = 3;  // 2: quiet_until; 3: outage_ended, format
+constexpr std::uint64_t kReplayVersion = 4;
 constexpr std::uint64_t kCommandsMax = 10'000'000;
 
 // The settings in one list each, read and written by the same visit: a new one is added here once.
@@ -28,7 +28,7 @@ void each_number(Settings& s, Visit visit) {
   if constexpr (requires { s.lock_delay_unfenced; }) {
     visit(s.lease), visit(s.lease_max), visit(s.lease_unfenced), visit(s.lock_delay_unfenced), visit(s.linger);
     visit(s.decline), visit(s.wait_default), visit(s.parties_max), visit(s.members_max), visit(s.gathering_max);
-    visit(s.lingering_max), visit(s.requests_max), visit(s.quiet_until), visit(s.outage_ended), visit(s.format);
+    visit(s.lingering_max), visit(s.requests_max), visit(s.quiet_until), visit(s.outage_ended);
   } else {
     visit(s.lease), visit(s.lease_max), visit(s.linger), visit(s.parties_max), visit(s.arrivals_max);
   }
@@ -99,9 +99,9 @@ Result<Replay> decode_replay(std::string_view bytes) {
   Reader in(bytes);
   if (in.string() != kMagic) return corrupt();
   const std::uint64_t version = in.number();
-  if (in.ok() && version > kReplayVersion) {
-    return failure(ErrorCode::kDataLoss, "REPLAY_NEWER",
-                   "this replay file has version " + std::to_string(version) + "; this program supports up to " +
+  if (in.ok() && version != kReplayVersion) {
+    return failure(ErrorCode::kDataLoss, "REPLAY_VERSION",
+                   "this replay file has version " + std::to_string(version) + "; this program reads version " +
                        std::to_string(kReplayVersion) + ": use the syzygyd that wrote it");
   }
   Replay replay;

@@ -28,7 +28,7 @@ struct Replay {
 };
 
 std::string encode(const Replay& replay);
-// Errors: kDataLoss, reasons REPLAY_NEWER and REPLAY_CORRUPT.
+// Errors: kDataLoss, reasons REPLAY_VERSION and REPLAY_CORRUPT.
 Result<Replay> decode_replay(std::string_view bytes);
 
 // Writes the file under a unique name in `directory`, which is created if needed, and returns its path. Error:

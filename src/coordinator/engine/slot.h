@@ -22,9 +22,18 @@ namespace syzygy::engine {
 
 class Slot;
 
+// How much a record is in use, which decides how long it stays in memory (slot_cache.h).
+enum class Use : std::uint8_t {
+  kActive,   // processes depend on it, so a restart or an outage may change it
+  kIdle,     // at most a timer changes it
+  kRetired,  // an archived target, or a barrier that is over
+};
+
+// `use` and `bytes` are those from when it was added.
 struct CacheEntry {
   Slot* slot;
-  std::size_t bytes;  // as counted when it was added
+  Use use;
+  std::size_t bytes;
 };
 
 // The lane's interface to its slots.
@@ -69,6 +78,8 @@ class Slot {
   };
   [[nodiscard]] std::optional<Probing> probing() const { return frozen_ ? std::nullopt : probing_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  // Like wake_at(), it is still known after unload().
+  [[nodiscard]] Use use() const { return use_; }
   [[nodiscard]] bool frozen() const { return frozen_; }
 
   // Drops the cached state, because it is stale or to save memory. The next fold loads it first.
@@ -77,7 +88,7 @@ class Slot {
   virtual void shrink() {}
   // Adopts the stored record, and notifies waiters if it changed. If it cannot be decoded, freezes the slot and returns
   // the error, which fold() then reports to the queued commands.
-  enum class LoadCause : std::uint8_t { kNeeded, kChangedElsewhere };
+  enum class LoadCause : std::uint8_t { kNeeded, kChangedElsewhere, kStartup };
   virtual Result<void> take(std::optional<store::Loaded> loaded, LoadCause cause) = 0;
 
   // Extends the record's leases, if any, by one full term. `id` identifies this grace.
@@ -135,6 +146,7 @@ class Slot {
   bool frozen_ = false;
   std::optional<Instant> wake_at_;
   std::optional<Probing> probing_;
+  Use use_ = Use::kIdle;
   std::size_t bytes_ = 0;  // encoded size of the record
 };
 

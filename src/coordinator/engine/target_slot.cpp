@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/reasons.h"
+#include "round/archive.h"
 #include "round/codec.h"
 #include "round/expiry.h"
 #include "round/view.h"
@@ -20,9 +21,33 @@ std::string milestone_of(round::State state) { return std::string(round::to_stri
 
 }  // namespace
 
+// Without commands, the caller only asks when the record changes next.
+round::Decision TargetMachine::step(Record record, std::span<const Command> commands, Instant now,
+                                    const LaneSide& lane) {
+  Decision decision = round::step(std::move(record), commands, now, lane.rounds());
+  if (auto shrunk = round::shrink_archived(decision.record)) {
+    decision.record = *std::move(shrunk);
+    decision.changed = true;
+    if (commands.empty()) decision.wake_at = now;
+  }
+  return decision;
+}
+
 bool TargetMachine::has_leases(const Record& record) {
-  return !record.guests.empty() || round::expiry_of(record).count() > 0 ||
-         std::ranges::any_of(record.rounds, [](const round::Round& r) { return !round::is_final(r.state); });
+  const bool instances_expire = round::expiry_of(record).count() > 0 && !record.gate.presences.all().empty();
+  bool found = instances_expire || round::holder(record) != nullptr;
+  for_each_lease(record, [&found](const Lease&) { found = true; });
+  return found;
+}
+
+Use TargetMachine::use_of(const Record& record, const LaneSide& /*lane*/) {
+  const auto reports = [](const auto& instance) { return !instance.second.silent; };
+  if (has_leases(record) || record.resync || std::ranges::any_of(record.gate.presences.all(), reports)) {
+    return Use::kActive;
+  }
+  if (record.archived) return Use::kRetired;
+  // If the store loses a pause, only a cached record shows that the target needs one again.
+  return record.gate.paused ? Use::kActive : Use::kIdle;
 }
 
 void TargetMachine::for_each_lease(const Record& record, const std::function<void(const Lease&)>& visit) {
@@ -88,6 +113,7 @@ void TargetSlot::adopt(round::Record record) {
   if (!state_) lane_.counters().targets_cached.fetch_add(1, std::memory_order_relaxed);
   auto state = std::make_shared<TargetState>();
   state->epoch = record.epoch;
+  if (version_) state->commit = version_->commit;
   state->record = std::move(record);
   state->at = lane_.now();
   state->frozen = frozen_;
@@ -125,7 +151,6 @@ Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, LoadCause cau
     readable = decoded.has_value();
     if (readable) {
       record = *std::move(decoded);
-      lane_.counters().raise_format(round::format_of(loaded->bytes));
     } else {
       freeze(decoded.error().message);
       outcome = std::unexpected(std::move(decoded.error()));
@@ -154,7 +179,9 @@ Result<void> TargetSlot::take(std::optional<store::Loaded> loaded, LoadCause cau
       publish(kNoEvents, true);
     }
   } else {
-    if (cause == LoadCause::kChangedElsewhere && !told_any_) lane_.announce(Update{state_, kNoEvents, false});
+    if (cause != LoadCause::kNeeded && !told_any_) {
+      lane_.announce(Update{.state = state_, .events = kNoEvents, .is_initial = cause == LoadCause::kStartup});
+    }
     told_ = now;
     told_any_ = true;
     answer_waits();

@@ -1,7 +1,7 @@
 // target_slot.h - the slot of a target. It folds round commands and notifies the target's watchers.
 #pragma once
 
-#include <deque>
+#include <list>
 #include <unordered_map>
 
 #include "engine/folding_slot.h"
@@ -22,13 +22,13 @@ struct TargetMachine {
   static constexpr bool kIsBarrier = false;
   static inline const std::string kWord = "target";
 
-  static Decision step(Record record, std::span<const Command> commands, Instant now, const LaneSide& lane) {
-    return round::step(std::move(record), commands, now, lane.rounds());
-  }
+  static Decision step(Record record, std::span<const Command> commands, Instant now, const LaneSide& lane);
   static bool is_renewal(const Command& command) { return std::holds_alternative<round::Renew>(command); }
   static Command tick() { return round::Tick{}; }
   static Command grace(const std::string& id) { return round::Grace{id}; }
+  // Whether a grace period could change the record.
   static bool has_leases(const Record& record);
+  static Use use_of(const Record& record, const LaneSide& lane);
   static void for_each_lease(const Record& record, const std::function<void(const Lease&)>& visit);
   static std::string encode(const Record& record);
   static std::string encode_command(const Command& command) { return round::encode(command); }
@@ -101,7 +101,7 @@ class TargetSlot final : public FoldingSlot<TargetMachine> {
   bool gap_due_ = false;  // the record regressed, so the next update has `gap`
   Revision told_;         // the last revision sent to watchers
   bool told_any_ = false;
-  std::deque<round::Event> recent_;  // the newest events, for watchers that resume
+  std::list<round::Event> recent_;  // the newest events, for watchers that resume
   std::vector<Engine::OnState> gets_;
   std::vector<Watch> new_watches_;
   std::vector<SinkPtr> sinks_;

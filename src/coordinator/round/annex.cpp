@@ -39,10 +39,9 @@ bool read_annex_entry(const Answered& entry, Values&... values) {
 bool unpack_first_entry(Record& record) {
   const auto entry = record.answered.extract(annex_key());
   if (entry.empty()) return true;
-  std::optional<Override> opened;
+  std::optional<Override> opened;  // stored here in records below format 6, which have no field for it
   if (!read_annex_entry(entry.mapped(), record.annex, opened)) return false;
   if (!opened) return record.annex != Annex{};
-  opened->annexed = true;
   if (!record.gate.opened) record.gate.opened = std::move(opened);
   return true;
 }
@@ -81,15 +80,13 @@ bool unpack_entry(Record& record, const IncarnationId& key, const auto& fields) 
 }  // namespace
 
 Record pack_annex(Record record) {
-  std::optional<Override> opened;
-  if (record.gate.opened && record.gate.opened->annexed) opened = std::exchange(record.gate.opened, std::nullopt);
   pack_entry(record, terms_key(), third_entry(record.annex));
   pack_entry(record, deployers_key(), fourth_entry(record.annex));
   pack_entry(record, expiry_key(), fifth_entry(record.annex));
   pack_entry(record, index_steps_key(), std::tie(record.annex.index_steps));
   const auto deployments = std::exchange(record.annex.deployments, {});
   const Annex annex = std::exchange(record.annex, {});
-  if (opened || annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, opened);
+  if (annex != Annex{}) record.answered[annex_key()] = annex_entry(annex, std::optional<Override>{});
   if (!deployments.empty()) record.answered[deployments_key()] = annex_entry(deployments);
   return record;
 }

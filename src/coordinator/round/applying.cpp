@@ -111,7 +111,7 @@ Reply assess_first_claim(Draft& draft, Round& round, const Confirm& confirm) {
 // Resumes if the claimer has the remaining steps, or leaves them to a member that does. Otherwise they stay pending.
 Reply resume(Draft& draft, Round& round, const Confirm& confirm, std::size_t from) {
   const Grant grant = *round.grant;
-  // Instances may start while a fenced applier is lost, and a released client would not ask before its steps.
+  // Instances may start while a fenced applier is lost, and not every client asks before its steps.
   const GateView gate = look_at_gate(draft.record, round, draft.now, from);
   if (gate.shut && !round.plan.opaque) {
     stop_at_gate(draft, round, from, gate);

@@ -3,7 +3,6 @@
 #include <set>
 #include <utility>
 
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/rules.h"
 #include "round/support.h"
@@ -92,7 +91,6 @@ bool is_replaced(const Record& record, const Join& join) {
 }
 
 bool cast_ballot(Draft& draft, Member voter, StepSet steps, const Quorum& asked, AskedTerms terms) {
-  if (draft.settings.format < kFormatOfReleaseSets) return true;
   Record& record = draft.record;
   Ballot ballot;
   ballot.voter = std::move(voter);

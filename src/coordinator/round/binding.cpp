@@ -10,7 +10,7 @@
 namespace syzygy::round {
 namespace {
 
-// The location where the ID was generated. Empty for an older client, or if the server does not reveal it.
+// The location where the ID was generated. Empty if the client does not send it, or the server does not reveal it.
 std::string_view place_of(const Binding& binding) {
   const std::string_view id = binding.minted_id;
   return id.substr(std::min(id.find('@'), id.size()));

@@ -136,11 +136,9 @@ std::string encode(const Record& record) {
   return encode_versioned(version_of(packed), packed);
 }
 
-std::uint64_t format_of(std::string_view bytes) { return Reader(bytes).number(); }
-
 Result<Record> decode(std::string_view bytes) {
   auto record = decode_versioned<Record>("record", kRecordVersion, bytes);
-  const std::uint64_t version = format_of(bytes);
+  const std::uint64_t version = Reader(bytes).number();
   if (record && version > 1 && version != version_of(*record)) return corrupt("record");
   if (record && !unpack_annex(*record)) return corrupt("record");
   return record;

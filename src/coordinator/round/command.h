@@ -29,7 +29,7 @@ struct Snapshot {
   std::optional<TargetOutcome> last_outcome;
   std::vector<Step> recent;  // the newest entries of the history
   std::string last_step;
-  std::vector<StepId> standing;  // the newest applied steps, newest last; empty: an older client
+  std::vector<StepId> standing;  // the newest applied steps, newest last; empty: not sent
   bool standing_all = false;
   std::optional<std::vector<ListedStep>> applied = {};  // the whole history; nullopt: the client does not list it
 
@@ -87,7 +87,7 @@ struct Join {
   std::optional<Manifest> manifest = {};  // of `release`, and of the vote
   bool pre_deploy = false;                // the stage that was asked for, which a join without a plan cannot show
   StepSummaries summaries = {};           // like step_names
-  // Not part of the request's digest: a retry may reach a released daemon, which does not know them.
+  // Not part of the request's digest, which is stored, and which 0.8.0 computes without them.
   bool deployed = false;      // see VoteTerms
   bool fixed_expiry = false;  // running instances do not renew the vote
 };

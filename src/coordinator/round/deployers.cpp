@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/reused_names.h"
 #include "round/support.h"
@@ -19,9 +18,8 @@ bool follows_deployment(const Join& join) {
   return !join.plan || (join.plan->stage != PlanStage::kPreDeploy && !join.plan->opaque && is_forward(*join.plan));
 }
 
-bool states_deployment(const Draft& draft, const Join& join) {
-  return join.deployed && join.vote_for.count() > 0 && follows_deployment(join) &&
-         draft.settings.format >= kFormatOfReleaseSets;
+bool states_deployment(const Join& join) {
+  return join.deployed && join.vote_for.count() > 0 && follows_deployment(join);
 }
 
 // Compares releases with the pending steps of a ballot.
@@ -105,7 +103,7 @@ bool only_narrows(const Record& record, const Join& join) {
          !(join.deployed && join.vote_for.count() > 0);
 }
 
-// Released clients do not say whether --vote-for was given, but any other validity than the default shows it.
+// A client may omit `fixed_expiry`. Any other validity than the default then shows that it was chosen.
 bool has_default_validity(const Draft& draft, const Join& join) {
   return !join.fixed_expiry && join.vote_for == draft.settings.vote_default;
 }
@@ -113,7 +111,7 @@ bool has_default_validity(const Draft& draft, const Join& join) {
 Instant end_of_vote(const Draft& draft, const Join& join) {
   const Instant asked = draft.now + join.vote_for;
   const bool is_default = has_default_validity(draft, join);
-  if (states_deployment(draft, join)) return is_default ? draft.now + kUnlimitedVote : asked;
+  if (states_deployment(join)) return is_default ? draft.now + kUnlimitedVote : asked;
   if (!only_narrows(draft.record, join)) return asked;
   const Instant latest = draft.record.annex.deployers.at(join.party).vote_until;
   if (latest <= draft.now) return asked;  // it counts for no step
@@ -124,7 +122,7 @@ void update_deployer(Draft& draft, const Join& join) {
   auto& deployers = draft.record.annex.deployers;
   // --pre-deploy applies both stages to a database on which no release has run.
   if (join.pre_deploy && join.plan && join.plan->stage == PlanStage::kAll) return forget_deployer(draft, join.party);
-  if (!states_deployment(draft, join)) return;
+  if (!states_deployment(join)) return;
   if (deployers.size() >= draft.settings.parties_max && !deployers.contains(join.party)) {
     drop_spare_deployer(draft.record);
   }

@@ -10,7 +10,7 @@
 
 namespace syzygy::round {
 
-// The validity of a vote that lasts until it is replaced. Released daemons can still set a timer for its end.
+// The validity of a vote that lasts until it is replaced. It is finite, so that a timer can be set for its end.
 inline constexpr Duration kUnlimitedVote = std::chrono::days{36'500};
 inline bool is_unlimited(Instant vote_until, Instant now) { return vote_until - now > kUnlimitedVote / 2; }
 

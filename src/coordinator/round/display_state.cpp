@@ -19,7 +19,7 @@ bool append_release(Rollout& rollout, const ReleaseName& release) {
 
 void note_release_started(Record& record, const PartyName& party, const ReleaseName& release, Instant now) {
   Rollout& rollout = record.annex.rollouts[party];
-  if (rollout.releases.empty()) {  // an older daemon may have seen the running instances start
+  if (rollout.releases.empty()) {  // a stored record may have instances without a rollout
     for (const auto& [instance, presence] : record.gate.presences.all()) {
       if (presence.party == party) append_release(rollout, presence.release);
     }

@@ -54,7 +54,7 @@ void Draft::move(Round& round, State to, std::string why) {
   }
   round.state = to;
   round.hold_until = Instant{};
-  // Nothing runs any more. Without the activity, an older daemon can read the record again (codec.h).
+  // Nothing runs any more.
   if (round.progress && (is_final(to) || to == State::kIndeterminate)) round.progress->activity.reset();
 }
 

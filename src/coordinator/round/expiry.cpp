@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
-#include "round/format.h"
-
 namespace syzygy::round {
 namespace {
 
-// A released daemon that turns expiry off only clears `expiry_from`, which is always set while a default applies.
+// A stored record may show that expiry is off only by lacking `expiry_from`, which is set while a default applies.
 bool declines_default(const Record& record) {
   const DefaultExpiry& known = record.annex.default_expiry;
   return known.declined || (known.after.count() > 0 && record.gate.expiry_from == Instant{});
@@ -24,7 +22,7 @@ void adopt_default_expiry(Draft& draft, std::span<const Command> commands) {
   ReleaseGate& gate = draft.record.gate;
   DefaultExpiry& known = draft.record.annex.default_expiry;
   const Duration wanted = gate.reporters.empty() ? Duration{0} : draft.settings.expire_after;
-  if (known.after == wanted || draft.settings.format < kFormatOfReleaseSets) return;
+  if (known.after == wanted) return;
   // Daemons with different defaults would otherwise answer each other's writes for ever.
   const auto is_tick = [](const Command& command) { return std::holds_alternative<Tick>(command); };
   if (known.after.count() > 0 && std::ranges::all_of(commands, is_tick)) return;

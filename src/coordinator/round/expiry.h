@@ -1,7 +1,6 @@
 // expiry.h - after how long a silent instance counts as ended: the target's own setting, or else the daemon's default.
 //
-// The default is copied into Annex::default_expiry, so that every reader of the record agrees on it. Released daemons
-// ignore that copy, and keep counting the instance. Pure.
+// The default is copied into Annex::default_expiry, so that every reader of the record agrees on it. Pure.
 #pragma once
 
 #include <span>

@@ -129,7 +129,7 @@ class Evaluator {
     if (from == old_code_ended && from > view.voted_at) view.hold_restarted_by = stopped_at(step, from);
   }
 
-  // Where old code has ended, a released daemon started the hold there, so its votes do not move that start. Processes
+  // Where old code has ended, a vote that was stored without terms does not move the start of the hold. Processes
   // that do not vote move it only once (quorum_times.h).
   [[nodiscard]] Instant decided_at(const Step& step, Support::Arrival deciding, bool has_old_code_ended) const {
     const bool counts = deciding.kind == Support::Arrival::Kind::kVote || !has_old_code_ended;

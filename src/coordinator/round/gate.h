@@ -51,7 +51,7 @@ enum class Unheard : std::uint8_t { kNo, kNewStore, kAfterOutage };
 
 // The last instance of a release that has stopped in a party.
 struct Stopped {
-  PartyName party;  // empty: only a released daemon saw it
+  PartyName party;  // empty: it was stored without one
   ReleaseName release;
   Instant since;
   Instant ended;

@@ -13,7 +13,6 @@
 #include "round/display_state.h"
 #include "round/election.h"
 #include "round/failures.h"
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/history.h"
 #include "round/last_outcome.h"
@@ -189,8 +188,7 @@ Member make_member(const Draft& draft, const Join& join, std::size_t has_from) {
   member.deadline = deadline_of(draft, join);
   member.hold = join.hold;
   member.unattended = join.unattended;
-  member.accepts_prefix =
-      join.accepts_prefix && join.plan && takes_ballots(*join.plan) && draft.settings.format >= kFormatOfReleaseSets;
+  member.accepts_prefix = join.accepts_prefix && join.plan && takes_ballots(*join.plan);
   if (join.vote_for.count() > 0) member.vote_until = end_of_vote(draft, join);
   return member;
 }

@@ -102,7 +102,7 @@ void keep_last_outcome(Record& record, const Round& retires) {
 
 void learn_history(Record& record, const Snapshot& seen, bool checked) {
   std::vector<StepId> standing = seen.standing;
-  if (standing.empty() && !seen.standing_all) {  // an older client or Django: newest first
+  if (standing.empty() && !seen.standing_all) {  // as from Django; `recent` has the newest first
     for (auto step = seen.recent.rbegin(); step != seen.recent.rend(); ++step) {
       if (step->direction == Direction::kUp) standing.push_back(step->id);
     }

@@ -1,7 +1,7 @@
 // last_outcome.h - what a record keeps of retired rounds: the last outcome, and the names of all parties that joined.
 //
 // It is for display and for checking whether a name is known; no outcome depends on it. It is stored as one round
-// (Record::past), which older daemons ignore. Pure.
+// (Record::past). Pure.
 #pragma once
 
 #include <set>

@@ -5,7 +5,6 @@
 #include "base/step_order.h"
 #include "round/declarations.h"
 #include "round/failures.h"
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/pause.h"
 #include "round/reused_names.h"
@@ -49,7 +48,6 @@ bool precedes(const Snapshot& snapshot, const Outcome& outcome) {
 }
 
 StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& manifest, bool exact) {
-  if (draft.settings.format < kFormatOfReleaseSets) return {};
   Record& record = draft.record;
   ReleaseCatalog catalog = *record.catalog;
   StepSet set = catalog.add(manifest, draft.now);
@@ -88,7 +86,6 @@ StepSet learn_release(Draft& draft, const ReleaseName& name, const Manifest& man
 
 void learn_applied(Draft& draft, const Join& join) {
   Record& record = draft.record;
-  if (draft.settings.format < kFormatOfReleaseSets) return;
   if (!join.snapshot || (!join.snapshot->applied && !record.catalog->has_history) || is_outdated(record, join)) return;
   ReleaseCatalog catalog = *record.catalog;
   if (join.snapshot->applied) {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/step_order.h"
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/support.h"
 
@@ -71,7 +70,7 @@ void pause_after_revert(Draft& draft, std::span<const Step> done) {
 
 void pause_after_store_loss(Draft& draft) {
   ReleaseGate& gate = draft.record.gate;
-  if (gate.paused || draft.settings.format < kFormatOfReleaseSets) return;
+  if (gate.paused) return;
   gate.paused = Waiver{.actor = "syzygyd",
                        .reason = "the daemon's store was lost or restored",
                        .at = draft.now,

@@ -8,7 +8,6 @@
 #include "round/deployments.h"
 #include "round/display_state.h"
 #include "round/expiry.h"
-#include "round/format.h"
 #include "round/gate.h"
 #include "round/last_outcome.h"
 #include "round/rules.h"
@@ -98,7 +97,7 @@ std::optional<Instant> first_to_end(const ReleaseGate& gate) {
   return first;
 }
 
-// Under a default, a released daemon does not set `silent_since`.
+// A stored instance may be silent without `silent_since`.
 Instant expires_at(const Record& record, const Presence& silent) {
   return std::max({silent.silent_since, silent.lease_until, record.gate.expiry_from}) + expiry_of(record);
 }
@@ -294,8 +293,7 @@ Reply on_rejected(Draft& draft, const RejectedReport& report) {
   constexpr Duration kRejectionMin{90'000};
   const Duration lease = std::max(draft.settings.presence_lease, kRejectionMin);
   // The caller is not trusted: it can neither add a name to the record nor cause a write with each request.
-  if (!known_parties(draft.record).contains(report.party) || draft.settings.format < kFormatOfReleaseSets)
-    return done();
+  if (!known_parties(draft.record).contains(report.party)) return done();
   const auto [rejection, is_new] = gate.rejected.try_emplace(report.party, Rejection{draft.now, draft.now});
   if (rejection->second.until >= draft.now + lease) return done();
   rejection->second.until = draft.now + lease + lease / 2;

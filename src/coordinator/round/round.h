@@ -320,7 +320,6 @@ struct Override {
   Instant until;
   std::set<std::string> instances;
   std::set<PartyName> parties;  // that were blind, or whose reports were being rejected
-  bool annexed = false;         // stored with the Annex, because the store's format has no field for it
 
   friend bool operator==(const Override&, const Override&) = default;
 };
@@ -409,8 +408,8 @@ struct Deployments {
 
 // What a ballot has no field for (vote_terms.h).
 struct VoteTerms {
-  std::uint64_t order = 0;  // of the ballot. If that has another, a released daemon has replaced it
-  Instant since;            // when the party first voted with terms. A released daemon stored its earlier votes
+  std::uint64_t order = 0;             // of the ballot. If that has another, it was stored without terms
+  Instant since;                       // when the party first voted with terms
   std::optional<Instant> deployed_at;  // when the party last voted with --deployed
   bool renews = false;                 // running instances extend the vote
 
@@ -487,8 +486,8 @@ struct DefaultExpiry {
   friend bool operator==(const DefaultExpiry&, const DefaultExpiry&) = default;
 };
 
-// State for which no record format has a field. Released daemons keep it without reading or updating it (annex.h), so
-// every rule must tolerate that it is missing or outdated.
+// State for which no record format has a field. A daemon keeps the entries that it does not know without
+// updating them (annex.h), so every rule must tolerate that they are missing or outdated.
 struct Annex {
   Token asking;                                      // of the last run whose applier asks before each gated step
   std::size_t begun_step = 0;                        // the last step that it was allowed to start
@@ -569,8 +568,7 @@ struct Settings {
   Instant quiet_until{};
   // When the daemon started, or its store came back. Reports may have been refused until then.
   Instant outage_ended{};
-  Duration report_retry{25'000};        // a sidecar pauses for up to 20 s, and its attempt takes up to 5 s
-  std::size_t format = kRecordVersion;  // the highest that every daemon of the store can read (format.h)
+  Duration report_retry{25'000};  // a sidecar pauses for up to 20 s, and its attempt takes up to 5 s
   std::size_t parties_max = 1'000;
   std::size_t members_max = 4'000;  // of one round, replaced and departed incarnations included
   std::size_t gathering_max = 64;

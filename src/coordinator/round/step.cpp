@@ -7,7 +7,6 @@
 #include "base/sha256.h"
 #include "round/election.h"
 #include "round/expiry.h"
-#include "round/format.h"
 #include "round/invariants.h"
 #include "round/quorum_times.h"
 #include "round/reused_names.h"
@@ -28,8 +27,8 @@ const RequestId* request_of(const Command& command) {
       command);
 }
 
-// The digest ignores the fresh ID that the daemon adds to each attempt, the client's memory, and what a released daemon
-// does not know.
+// The digest ignores the fresh ID that the daemon adds to each attempt, the client's memory, and the fields that 0.8.0
+// leaves out of the digests that it stores.
 std::string digest_of(Command command) {
   if (Join* join = std::get_if<Join>(&command)) {
     join->fresh_round = RoundId{};
@@ -93,9 +92,6 @@ std::optional<Reply> repeated(const Draft& draft, const RequestId& request, cons
 }
 
 Reply execute(Draft& draft, const Command& command) {
-  if (auto error = exceeds_format(command, draft.settings.format)) {
-    return refused(error->code, std::move(error->reason), std::move(error->message), std::move(error->metadata));
-  }
   return std::visit(
       [&](const auto& c) -> Reply {
         using C = std::decay_t<decltype(c)>;
@@ -190,7 +186,6 @@ Decision step(Record record, std::span<const Command> commands, Instant now, con
   decision.wake_at = next_wake(changing, settings);
   decision.broken =
       draft.broken.empty() ? broken_invariant(before, changing, decision.events) : std::move(draft.broken);
-  fit_to_format(changing, settings.format);  // after next_wake(), which needs the holds
   if (!same_but_for_time(before, changing)) {
     std::erase_if(changing.answered, [&](const auto& entry) { return entry.second.keep_until <= changing.now; });
     decision.changed = true;

@@ -13,7 +13,7 @@ std::optional<std::size_t> begun_step(const Record& record, const Round& holder)
 StepState state_of_step(const Record& record, const Round& holder, std::size_t index) {
   if (!holder.last_run) return StepState::kImminent;
   const std::optional<std::size_t> begun = begun_step(record, holder);
-  // The progress also covers steps that are not gated, and those that began through an older daemon.
+  // The progress also covers steps that are not gated, and those of an applier that does not ask before its steps.
   std::size_t reached = begun.value_or(0);
   if (holder.progress) reached = std::max<std::size_t>(reached, holder.progress->step_index);
   if (holder.grant) reached = std::max(reached, holder.grant->from_step);

@@ -135,7 +135,7 @@ Support::Arrival Support::arrival_of(const Member& member, const StepKey& key) c
   if (!voted_since) return {since, Arrival::Kind::kProcess};
   const VoteTerms* terms = terms_of(record_, member.party);
   const bool has_terms = terms != nullptr && terms->since <= *voted_since;
-  return {since, has_terms ? Arrival::Kind::kVote : Arrival::Kind::kReleasedVote};
+  return {since, has_terms ? Arrival::Kind::kVote : Arrival::Kind::kVoteWithoutTerms};
 }
 
 Support::Arrival Support::deciding(std::size_t index) const {

@@ -34,7 +34,7 @@ class Support {
 
   // Since when a party has counted for a step without a break, and by what.
   struct Arrival {
-    enum class Kind : std::uint8_t { kVote, kProcess, kReleasedVote };  // the last was stored by a released daemon
+    enum class Kind : std::uint8_t { kVote, kProcess, kVoteWithoutTerms };  // see vote_terms.h
     Instant at;
     Kind kind = Kind::kProcess;
 

@@ -80,7 +80,7 @@ const PastRun* lone_run(const Record& record, const PartyName& party, const Step
   if (deployer == record.annex.deployers.end() || !takes_ballots(at.plan)) return nullptr;
   const VoteTerms* terms = terms_of(record, party);
   for (const PastRun& run : deployer->second.alone) {
-    // A released daemon does not clear the list.
+    // A stored list may have entries from before the last such vote.
     const bool deployed_since = terms != nullptr && terms->deployed_at > run.ended;
     if (!deployed_since && fit_of(record, at, run.release, run.since) == Fit::kLacksStep) return &run;
   }

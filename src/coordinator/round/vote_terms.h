@@ -1,7 +1,7 @@
 // vote_terms.h - what happens to a vote after it was cast: the instances of its party suspend it or renew it
 // (PROTOCOL.md, "Suspension and renewal"). Maintains Annex::terms and Annex::past_runs. Pure.
 //
-// A ballot that a released daemon stored has no terms, and is neither suspended nor renewed.
+// A stored ballot may have no terms. It is then neither suspended nor renewed.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@ namespace syzygy::round {
 
 inline constexpr std::size_t kPastRunsMax = 32;  // of one party; the oldest is forgotten
 
-// nullptr if the party has no ballot, or a released daemon stored it.
+// nullptr if the party has no ballot, or it was stored without terms.
 const VoteTerms* terms_of(const Record& record, const PartyName& party);
 
 // What a voter asks for.

@@ -15,6 +15,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/name.h"
 #include "base/postgres_support.h"
 #include "base/reasons.h"
@@ -36,18 +37,6 @@ constexpr std::chrono::milliseconds kListenAgainMin{50};
 constexpr std::chrono::milliseconds kListenAgainMax{1'000};
 constexpr std::chrono::milliseconds kPooledAgain{30'000};
 constexpr std::size_t kCatchUpMax = 1'000;
-
-std::string hex(std::string_view bytes) {
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string text;
-  text.reserve(2 * bytes.size());
-  for (const char byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    text.push_back(kDigits[value >> 4]);
-    text.push_back(kDigits[value & 15]);
-  }
-  return text;
-}
 
 int digit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
@@ -644,7 +633,7 @@ Result<std::unique_ptr<PostgresStore>> PostgresStore::open(std::string_view url)
 }
 
 Result<std::optional<Loaded>> PostgresStore::load(const std::string& key) {
-  const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load, {hex(key)}));
+  const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load, {in_hex(key)}));
   return loaded_of(rows.front());
 }
 
@@ -652,7 +641,7 @@ Result<std::vector<std::optional<Loaded>>> PostgresStore::load_all(std::span<con
   std::vector<std::optional<Loaded>> records;
   if (keys.empty()) return records;
   Array wanted;
-  for (const std::string& key : keys) wanted.add(hex(key));
+  for (const std::string& key : keys) wanted.add(in_hex(key));
   const auto rows = SYZYGY_TRY(inside_->ask(inside_->statements().load_all, {wanted.text()}));
   records.reserve(rows.size());
   for (const pg::Row& row : rows) records.push_back(loaded_of(row));
@@ -662,9 +651,9 @@ Result<std::vector<std::optional<Loaded>>> PostgresStore::load_all(std::span<con
 Result<std::vector<Listed>> PostgresStore::scan(std::string_view prefix, std::string_view after, std::size_t limit) {
   // The least key after `after` is `after` and a zero byte.
   const std::string from = std::max(std::string(prefix), std::string(after) + '\0');
-  const auto rows = SYZYGY_TRY(
-      inside_->ask(inside_->statements().scan,
-                   {hex(from), hex(prefix_end(prefix)), std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
+  const auto rows = SYZYGY_TRY(inside_->ask(
+      inside_->statements().scan,
+      {in_hex(from), in_hex(prefix_end(prefix)), std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<Listed> page;
   for (const pg::Row& row : rows) {
     if (!row[4].empty()) page.push_back({unhex(row[4]), {row[5], number(row[6]), row[7]}});
@@ -674,7 +663,7 @@ Result<std::vector<Listed>> PostgresStore::scan(std::string_view prefix, std::st
 
 Result<std::vector<HistoryRow>> PostgresStore::history(const std::string& key, std::uint64_t after, std::size_t limit) {
   const auto rows = SYZYGY_TRY(
-      inside_->ask(inside_->statements().history, {hex(key), std::to_string(std::min(after, kColumnMax)),
+      inside_->ask(inside_->statements().history, {in_hex(key), std::to_string(std::min(after, kColumnMax)),
                                                    std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<HistoryRow> page;
   for (const pg::Row& row : rows) {

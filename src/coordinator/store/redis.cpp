@@ -11,6 +11,7 @@
 #include <map>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/name.h"
 #include "base/reasons.h"
 #include "store/redis_scripts.h"
@@ -33,9 +34,7 @@ std::string sha1_of(std::string_view text) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   EVP_Digest(text.data(), text.size(), digest.data(), &size, EVP_sha1(), nullptr);
-  std::string hex;
-  for (unsigned i = 0; i < size; ++i) hex += fmt::format("{:02x}", digest[i]);
-  return hex;
+  return in_hex(std::string(digest.begin(), digest.begin() + size));
 }
 
 bool is_hex(std::string_view text) { return text.find_first_not_of("0123456789abcdef") == std::string_view::npos; }

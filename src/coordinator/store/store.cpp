@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <limits>
 
+#include "base/hex.h"
 #include "base/name.h"
 #include "base/reasons.h"
 
@@ -24,19 +25,12 @@ std::unexpected<Error> refuse(const Change& change, const std::string& what) {
 
 template <std::size_t kBytes>
 std::string random_hex() {
-  std::array<unsigned char, kBytes> bytes{};
+  std::array<char, kBytes> bytes{};
   // getrandom() returns up to 256 bytes in full or fails. Continuing without randomness is unsafe.
   while (getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
     if (errno != EINTR) std::abort();
   }
-  static constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * kBytes);
-  for (const unsigned char byte : bytes) {
-    hex.push_back(kDigits[byte >> 4]);
-    hex.push_back(kDigits[byte & 15]);
-  }
-  return hex;
+  return in_hex({bytes.data(), bytes.size()});
 }
 
 }  // namespace

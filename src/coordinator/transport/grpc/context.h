@@ -43,7 +43,7 @@ wire::Credential credential_of(const Context& context, const grpc::CallbackServe
 api::Caller caller_of(const Context& context, const grpc::CallbackServerContext& call);
 
 // Adds the daemon's version to the initial metadata, so that clients can report a mismatch. Call it before sending
-// anything. Version 0.1.0 sends none.
+// anything.
 void say_version(grpc::CallbackServerContext& call);
 
 // Caps `wait` at the call's deadline.

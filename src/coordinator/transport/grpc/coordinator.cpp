@@ -79,14 +79,8 @@ class Coordinator final : public Base {
   Unary* ListTargets(Call* call, const v1::ListTargetsRequest* request, v1::ListTargetsResponse* response) override {
     return UnaryCall::serve_read(context_, call, [this, request, response](const api::Caller& caller) -> Result<void> {
       const std::size_t limit = wire::page_size(request->page_size());
-      const auto targets = SYZYGY_TRY(context_.service.list(caller, request->prefix(), request->page_token(), limit));
-      for (const engine::TargetStatePtr& state : targets) *response->add_targets() = wire::to_summary(*state);
-      const auto now = SYZYGY_TRY(context_.service.now());
-      wire::write_present(now, context_.service.health(), response);
-      if (targets.size() < limit) return {};
-      const std::string& last = targets.back()->record.target.value;
-      const auto next = SYZYGY_TRY(context_.service.list(caller, request->prefix(), last, 1));
-      if (!next.empty()) response->set_next_page_token(last);
+      const auto page = SYZYGY_TRY(context_.service.list(caller, request->prefix(), request->page_token(), limit));
+      *response = wire::to_proto(page, context_.service.health());
       return {};
     });
   }

@@ -2,10 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <atomic>
-#include <boost/asio/post.hpp>
-#include <boost/asio/thread_pool.hpp>
-
 #include "base/name.h"
 #include "syzygy/v1/syzygy.pb.h"
 #include "transport/http/assets.h"
@@ -13,6 +9,7 @@
 #include "transport/http/connection.h"
 #include "transport/http/metrics.h"
 #include "transport/http/streams.h"
+#include "transport/http/workers.h"
 #include "transport/wire/activity.h"
 #include "transport/wire/gate_response.h"
 #include "transport/wire/json.h"
@@ -23,8 +20,11 @@ namespace syzygy::http {
 
 namespace {
 
-constexpr std::size_t kWorkers = 2;
-constexpr std::size_t kWorkersQueueMax = 256;
+constexpr std::size_t kReaders = 4;  // half of the store's connections
+// After a restart, all dashboards send their few lists at once. A waiting list takes little memory.
+constexpr std::size_t kQueuedReadsMax = 2'048;
+constexpr std::size_t kParsers = 2;
+constexpr std::size_t kQueuedBodiesMax = 256;
 constexpr std::size_t kInlineBodyMax = 65'536;  // larger ones are parsed by a worker
 
 constexpr std::string_view kText = "text/plain; charset=utf-8";
@@ -106,26 +106,9 @@ struct Handlers::Impl {
   api::Service& service;
   Common& common;
   StateCache states;
-  boost::asio::thread_pool pool{kWorkers};
-  std::atomic<std::size_t> queued{0};
-
-  void work(const Ticket& ticket, std::function<void()> job) {
-    if (queued.fetch_add(1) >= kWorkersQueueMax) {
-      queued.fetch_sub(1);
-      Problem problem{503,
-                      "WORKERS_BUSY",
-                      fmt::format("{} requests are already waiting for the store. Try again.", kWorkersQueueMax),
-                      {},
-                      Duration{1'000},
-                      {}};
-      ticket.respond(respond_with(problem));
-      return;
-    }
-    boost::asio::post(pool, [this, job = std::move(job)] {
-      job();
-      queued.fetch_sub(1);
-    });
-  }
+  // Separate, so that lists never delay a join with a large plan.
+  Workers readers{kReaders, kQueuedReadsMax};
+  Workers parsers{kParsers, kQueuedBodiesMax};
 
   // Builds the message from the body and the path. The path takes precedence.
   template <class Message>
@@ -246,12 +229,12 @@ struct Handlers::Impl {
   void list_activity(const Request& request, const Ticket& ticket) {
     const auto size = page_size_of(request.match);
     if (!size) return ticket.respond(answer_error(size.error()));
-    work(ticket,
-         [this, ticket, size = *size, caller = request.caller, target = request.match.parameter("target").value_or(""),
-          after = request.match.parameter("pageToken").value_or("")] {
-           const auto page = service.list_activity(caller, target, after, size);
-           ticket.respond(page ? answer_message(wire::to_activity_response(*page)) : answer_error(page.error()));
-         });
+    readers.run(ticket, [this, ticket, size = *size, caller = request.caller,
+                         target = request.match.parameter("target").value_or(""),
+                         after = request.match.parameter("pageToken").value_or("")] {
+      const auto page = service.list_activity(caller, target, after, size);
+      ticket.respond(page ? answer_message(wire::to_activity_response(*page)) : answer_error(page.error()));
+    });
   }
 
   void refuse_report(const Request& request, const Ticket& ticket) {
@@ -337,52 +320,42 @@ struct Handlers::Impl {
   void list(const Request& request, const Ticket& ticket) {
     const auto size = page_size_of(request.match);
     if (!size) return ticket.respond(answer_error(size.error()));
-    work(ticket,
-         [this, ticket, size = *size, caller = request.caller, prefix = request.match.parameter("prefix").value_or(""),
-          after = request.match.parameter("pageToken").value_or("")] {
-           // Fetch one extra to find out whether there is another page.
-           auto targets = service.list(caller, prefix, after, size + 1);
-           if (!targets) return ticket.respond(answer_error(targets.error()));
-           const bool more = targets->size() > size;
-           if (more) targets->resize(size);
-           v1::ListTargetsResponse out;
-           for (const auto& state : *targets) *out.add_targets() = wire::to_summary(*state);
-           const auto now = service.now();
-           if (!now) return ticket.respond(answer_error(now.error()));
-           wire::write_present(*now, service.health(), &out);
-           if (more) out.set_next_page_token(targets->back()->record.target.value);
-           ticket.respond(answer_message(out));
-         });
+    readers.run(ticket, [this, ticket, size = *size, caller = request.caller,
+                         prefix = request.match.parameter("prefix").value_or(""),
+                         after = request.match.parameter("pageToken").value_or("")] {
+      const auto page = service.list(caller, prefix, after, size);
+      ticket.respond(page ? answer_message(wire::to_proto(*page, service.health())) : answer_error(page.error()));
+    });
   }
 
   void barriers(const Request& request, const Ticket& ticket) {
     const auto size = page_size_of(request.match);
     if (!size) return ticket.respond(answer_error(size.error()));
-    work(ticket,
-         [this, ticket, size = *size, caller = request.caller, prefix = request.match.parameter("prefix").value_or(""),
-          after = request.match.parameter("pageToken").value_or("")] {
-           const auto found = service.barriers(caller, prefix, after, size);
-           ticket.respond(found ? answer_message(wire::to_proto(*found)) : answer_error(found.error()));
-         });
+    readers.run(ticket, [this, ticket, size = *size, caller = request.caller,
+                         prefix = request.match.parameter("prefix").value_or(""),
+                         after = request.match.parameter("pageToken").value_or("")] {
+      const auto found = service.barriers(caller, prefix, after, size);
+      ticket.respond(found ? answer_message(wire::to_proto(*found)) : answer_error(found.error()));
+    });
   }
 
   void events(const Request& request, const Ticket& ticket) {
     const auto size = page_size_of(request.match);
     const auto after = number_of(request.match, "after");
     if (!size || !after) return ticket.respond(answer_error(!size ? size.error() : after.error()));
-    work(ticket,
-         [this, ticket, size = *size, after = Revision{*after}, caller = request.caller, name = request.match.name] {
-           const auto events = service.events(caller, name, after, size);
-           if (!events) return ticket.respond(answer_error(events.error()));
-           v1::ListEventsResponse out;
-           if (events->size() == size) {
-             const auto next = service.events(caller, name, events->back().revision, 1);
-             if (!next) return ticket.respond(answer_error(next.error()));
-             out.set_more(!next->empty());
-           }
-           for (const auto& event : *events) *out.add_events() = wire::to_proto(event);
-           ticket.respond(answer_message(out));
-         });
+    readers.run(ticket, [this, ticket, size = *size, after = Revision{*after}, caller = request.caller,
+                         name = request.match.name] {
+      const auto events = service.events(caller, name, after, size);
+      if (!events) return ticket.respond(answer_error(events.error()));
+      v1::ListEventsResponse out;
+      if (events->size() == size) {
+        const auto next = service.events(caller, name, events->back().revision, 1);
+        if (!next) return ticket.respond(answer_error(next.error()));
+        out.set_more(!next->empty());
+      }
+      for (const auto& event : *events) *out.add_events() = wire::to_proto(event);
+      ticket.respond(answer_message(out));
+    });
   }
 
   void ready(const Ticket& ticket) {
@@ -512,11 +485,15 @@ struct Handlers::Impl {
 Handlers::Handlers(api::Service& service, Common& common) : impl_(std::make_unique<Impl>(service, common)) {}
 Handlers::~Handlers() { stop(); }
 
-void Handlers::stop() { impl_->pool.join(); }
+void Handlers::stop() {
+  impl_->parsers.join();  // first, because it may pass a request on
+  impl_->readers.join();
+}
 
 void Handlers::handle(Request request, const Ticket& ticket) {
   if (request.body.size() <= kInlineBodyMax) return impl_->route(request, ticket);
-  impl_->work(ticket, [impl = impl_.get(), request = std::move(request), ticket] { impl->route(request, ticket); });
+  impl_->parsers.run(ticket,
+                     [impl = impl_.get(), request = std::move(request), ticket] { impl->route(request, ticket); });
 }
 
 }  // namespace syzygy::http

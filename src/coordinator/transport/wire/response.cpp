@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "api/alerts.h"
 #include "api/cause.h"
 #include "api/cause_text.h"
 #include "api/release_status.h"
@@ -312,6 +311,20 @@ void write(const api::ReleaseStatus& status, v1::ReleaseStatus* message) {
   message->set_may_have_dropped(status.may_have_dropped);
 }
 
+void write(const api::TargetSummary& summary, v1::TargetSummary* message) {
+  message->set_name(summary.name);
+  message->set_revision(summary.revision.value);
+  if (summary.state) message->set_state(to_proto(*summary.state));
+  message->set_present(static_cast<std::uint32_t>(summary.present));
+  message->set_needed(static_cast<std::uint32_t>(summary.needed));
+  message->set_text(summary.text);
+  write(summary.cause, message->mutable_cause());
+  message->set_archived(summary.archived);
+  message->set_paused(summary.paused);
+  message->set_store_lost(summary.store_lost);
+  *message->mutable_changed_at() = to_proto(summary.changed_at);
+}
+
 Result<void> accepted(const engine::TargetAnswer& answer) {
   if (answer.reply.error) return std::unexpected(*answer.reply.error);
   if (answer.reply.verdict == round::Verdict::kRefused) {
@@ -443,34 +456,27 @@ v1::Target to_proto(const engine::TargetState& state) {
 
 v1::TargetSummary to_summary(const engine::TargetState& state) {
   v1::TargetSummary message;
-  message.set_name(state.record.target.value);
   if (state.gone) {
+    message.set_name(state.record.target.value);
     message.set_gone(true);
     message.set_text("The daemon's store no longer has this target.");
-    return message;
+  } else {
+    write(api::summarize(state), &message);
   }
-  message.set_revision(state.record.revision.value);
-  if (const round::Round* r = api::foremost(state.record)) {
-    message.set_state(to_proto(r->state));
-    message.set_present(static_cast<std::uint32_t>(round::counted(state.record, *r).size()));
-    message.set_needed(r->effective.parties);
-  }
-  message.set_text(api::summary(state.record));
-  write(api::cause_of(state.record, state.frozen), message.mutable_cause());
-  message.set_archived(state.record.archived);
-  message.set_paused(state.record.gate.paused.has_value());
-  message.set_store_lost(api::has_lost_store(state.record));
-  *message.mutable_changed_at() = to_proto(state.at);
   return message;
 }
 
-void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response) {
-  *response->mutable_now() = to_proto(now);
-  if (!health.ready) response->set_not_ready(health.why);
-  response->set_store_format(static_cast<std::uint32_t>(health.format));
-  response->set_newest_format(round::kRecordVersion);
-  response->set_frozen_targets(static_cast<std::uint32_t>(health.frozen_targets));
-  response->set_store_warning(health.store_warning);
+v1::ListTargetsResponse to_proto(const api::TargetPage& page, const engine::Health& health) {
+  v1::ListTargetsResponse response;
+  for (const api::TargetSummaryPtr& summary : page.targets) write(*summary, response.add_targets());
+  if (page.more) response.set_next_page_token(page.targets.back()->name);
+  *response.mutable_now() = to_proto(page.now);
+  if (!health.ready) response.set_not_ready(health.why);
+  response.set_store_format(round::kRecordVersion);
+  response.set_newest_format(round::kRecordVersion);
+  response.set_frozen_targets(static_cast<std::uint32_t>(health.frozen_targets));
+  response.set_store_warning(health.store_warning);
+  return response;
 }
 
 v1::Heartbeat to_proto(const api::Heartbeat& heartbeat) {

@@ -8,6 +8,7 @@
 
 #include "api/cause.h"
 #include "api/heartbeats.h"
+#include "api/target_list.h"
 #include "base/result.h"
 #include "engine/engine.h"
 #include "syzygy/v1/syzygy.pb.h"
@@ -16,8 +17,7 @@ namespace syzygy::wire {
 
 v1::Target to_proto(const engine::TargetState& state);
 v1::TargetSummary to_summary(const engine::TargetState& state);
-// Adds the current time and the daemon's readiness to a list response.
-void write_present(Instant now, const engine::Health& health, v1::ListTargetsResponse* response);
+v1::ListTargetsResponse to_proto(const api::TargetPage& page, const engine::Health& health);
 v1::Heartbeat to_proto(const api::Heartbeat& heartbeat);
 v1::Event to_proto(const round::Event& event);
 v1::RoundState to_proto(round::State state);
