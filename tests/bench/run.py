@@ -45,10 +45,12 @@ import loop_row
 import move_row
 import new_database_row
 import round_rows
+import round_trips_row
 import schema_row
 import stall_row
 import status_row
 import table_move_row
+import targets_row
 import tenants_row
 import type_change_row
 import undo_row
@@ -58,7 +60,7 @@ from programs import Programs, Release
 
 # The rows of docs/performance.md, by section.
 PAGE = (
-    *("stall", "stall distance"),
+    *("stall", "stall distance", "django round trips"),
     *("backfill", "constant fill", "django loop"),
     *("type change", "key", "move", "table move"),
     *("drop", "undo"),
@@ -66,6 +68,7 @@ PAGE = (
     *("new database", "new database without fsync"),
     "tenants",
     *("barrier 100", "joins", "distant status"),
+    *("idle targets", "distant start", "dashboards"),
 )
 
 
@@ -81,6 +84,9 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "waiters grpc": lambda: load_rows.waiters(bench, "grpc", 1.2, 40),
         "joins": lambda: load_rows.joins(bench),
         "distant status": lambda: status_row.distant_status(bench),
+        "idle targets": lambda: targets_row.idle_memory(bench),
+        "distant start": lambda: targets_row.distant_start(bench),
+        "dashboards": lambda: targets_row.dashboards(bench),
         "crowd": lambda: load_rows.crowd(bench),
         "migrate": lambda: client_rows.migrate(bench),
         "new database": lambda: new_database_row.new_database(bench, fsync=True),
@@ -100,6 +106,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "drop": lambda: drop_row.drop(bench),
         "undo": lambda: undo_row.undo(bench),
         "django loop": lambda: loop_row.django_loop(bench),
+        "django round trips": lambda: round_trips_row.django_round_trips(bench),
         "tenants": lambda: tenants_row.tenants(bench),
         "lint": lambda: client_rows.lint(bench),
         "verify": lambda: verify_row.verify(bench),
