@@ -76,10 +76,10 @@ TEST(GateNotes, AnOverrideShowsWhatItCoversAndWhenItEnds) {
 
 TEST(EmptyVote, SaysWhetherItWasRecorded) {
   v1::Target view;
-  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").summary, "");
+  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1"), "");
   add_voter(view, "eu", "v1");
-  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1").summary, "; voted for release v1");
-  EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v2").summary, testing::HasSubstr("replaced"));
+  EXPECT_EQ(workflow::empty_vote_note(view, "eu", "v1"), "; voted for release v1");
+  EXPECT_THAT(workflow::empty_vote_note(view, "eu", "v2"), testing::HasSubstr("replaced"));
 }
 
 TEST(PrefixSummary, CountsTheEarlierSteps) {

@@ -361,9 +361,7 @@ void NativeRunner::explain_visit(Ended& ended, std::size_t earlier) const {
   if (earlier > 0 || !deferred_.empty()) ended.message = count_text(earlier, !config.revert_to.empty()) + deferred_;
   const auto view = session_->view();
   if (!config.vote || view == nullptr) return;
-  const VoteNote note = empty_vote_note(*view, config.party, config.release);
-  if (!note.warning.empty()) context_.reporter.warn(note.warning);
-  ended.message += note.summary;
+  ended.message += empty_vote_note(*view, config.party, config.release);
 }
 
 void NativeRunner::await_replicas(Ended& ended) {

@@ -322,14 +322,14 @@ std::string votes_text(const v1::Round& round) {
   return text + ", " + listed(missing) + (missing.size() == 1 ? " is" : " are") + " missing";
 }
 
-VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release) {
+std::string empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release) {
   for (const v1::Region& region : view.regions()) {
     if (region.party() != party || !region.has_voted_at()) continue;
     const bool is_current = region.vote_until().seconds() > view.now().seconds();
     if (region.needs_deployed() && (region.vote_release() != release || !is_current))
       return {};  // it may lack the flag
-    if (region.vote_release() != release) return {"; a later vote has replaced this one", ""};
-    return {release.empty() ? "; voted" : "; voted for release " + escape_controls(release), ""};
+    if (region.vote_release() != release) return "; a later vote has replaced this one";
+    return release.empty() ? "; voted" : "; voted for release " + escape_controls(release);
   }
   return {};
 }

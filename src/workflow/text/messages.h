@@ -44,13 +44,8 @@ std::string summary_text(const v1::Round& round, const std::string& own_party, c
 // "2 of 3: eu-west and us-east have voted, ap-south is missing". With a full quorum, adds what the round waits for.
 std::string votes_text(const v1::Round& round);
 
-// What became of a vote that was cast with nothing pending.
-struct VoteNote {
-  std::string summary;  // appended to the final line
-  std::string warning;
-};
-// `view` is the daemon's answer.
-VoteNote empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release);
+// What became of a vote that was cast with nothing pending, for the final line. `view` is the daemon's answer.
+std::string empty_vote_note(const v1::Target& view, const std::string& party, const std::string& release);
 
 std::string time_text(const google::protobuf::Timestamp& at);  // "2026-11-21 09:14:03 UTC"
 std::string stopped_text(const v1::StoppedRelease& stopped);   // "v1 last ran in us at 2026-11-21 09:14:03 UTC"
