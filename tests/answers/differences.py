@@ -52,8 +52,17 @@ def _plan_differences(before: dict[str, Any], after: dict[str, Any]) -> Iterator
         yield Difference(OTHER_PLAN, _diff(before, after))
     elif before["code"] == 0 and (found := plan_differences(before["output"], after["output"])):
         yield Difference(OTHER_PLAN, "\n".join(found))
-    else:
-        yield Difference("plan: other details", _diff(before, after))
+    elif before != (comparable := _without_new_fields(before, after)):
+        yield Difference("plan: other details", _diff(before, comparable))
+
+
+def _without_new_fields(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]:
+    """A field that only the new program gives its steps is no difference."""
+    if before["code"] != 0:
+        return after
+    known = {field for step in before["output"]["steps"] for field in step}
+    steps = [{field: value for field, value in step.items() if field in known} if known else step for step in after["output"]["steps"]]
+    return {**after, "output": {**after["output"], "steps": steps}}
 
 
 def _answer_differences(command: str, before: dict[str, Any], after: dict[str, Any]) -> Iterator[Difference]:

@@ -61,6 +61,7 @@ json::object as_json(const migration::PlannedStep& step) {
           {"stage", to_string(step.decision.stage)},
           {"source", to_string(step.decision.source)},
           {"why", step.decision.why},
+          {"either_stage", step.decision.suits_either_stage},
           {"atomic", step.step.atomic},
           {"backfill", step.backfill.has_value()},
           {"background", step.backfill && step.backfill->background},

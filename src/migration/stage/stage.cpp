@@ -124,6 +124,10 @@ std::string_view to_string(StageSource source) {
 
 namespace {
 
+StageDecision for_either_stage(StageSource source, std::string why) {
+  return {.stage = Stage::kPreDeploy, .source = source, .why = std::move(why), .suits_either_stage = true};
+}
+
 StageDecision unknown(std::string why, Error question) {
   return StageDecision{Stage::kUnknown, StageSource::kUnknown, std::move(why), std::move(question)};
 }
@@ -133,9 +137,7 @@ std::optional<StageDecision> declared_stage(const Migration& migration, const Sc
                                             const StageRules& rules) {
   const StepId& id = migration.id;
   const std::optional<std::string>& tool_reason = script.captured.tool_reason;
-  if (!has_statements && !tool_reason) {
-    return StageDecision{Stage::kPreDeploy, StageSource::kNoStatements, "no statements"};
-  }
+  if (!has_statements && !tool_reason) return for_either_stage(StageSource::kNoStatements, "no statements");
   if (script.stage) {
     return StageDecision{*script.stage, StageSource::kMarker,
                          "given in " + script.path + ":" + std::to_string(script.stage_line)};
@@ -191,7 +193,7 @@ bool calls_rare_builtin(const Analysis& analysis) {
   return !analysis.rare_builtins.empty() && (analysis.is_block || !analysis.actions.front().is<op::CreateRoutine>());
 }
 
-// For 0.8.0, a call of such a function is ambiguous, so the configuration may have decided the stage.
+// In the plan hash of 0.8.0, a call of such a function is ambiguous, so the configuration may decide the stage.
 std::optional<StageDecision> stage_of_rare_builtins(const Migration& migration, const Script& script,
                                                     const std::vector<Analysis>& analyses, const Sides& sides,
                                                     const StageRules& rules) {
@@ -227,7 +229,7 @@ struct StageReading {
   [[nodiscard]] StageDecision agreed(const StageReading& alone, StageSource source) const {
     const std::string how = std::string(to_string(source)) + ": ";
     const std::vector<Spoken>& side = sides.post.empty() ? sides.pre : sides.post;
-    if (side.empty()) return StageDecision{Stage::kPreDeploy, source, how + "nothing in it affects running code"};
+    if (side.empty()) return for_either_stage(source, how + "nothing in it affects running code");
     const auto explained = std::ranges::find_if(
         side, [&](const Spoken& one) { return classified[one.index].whole != alone.classified[one.index].whole; });
     const Spoken& by = explained != side.end() ? *explained : side.front();

@@ -71,6 +71,7 @@ struct StageDecision {
   // "line", "column", "summary" and the location of each side; reason STAGE_AMBIGUOUS, or STAGE_GROUPS_DISAGREE if two
   // groups give the file different stages.
   std::optional<Error> question = {};
+  bool suits_either_stage = false;  // it is pre-deploy only because no statement affects running code
 };
 
 // REQUIRES: `script` belongs to the migration, `statements` and `analyses` are those of `script`, and `classified` is

@@ -1,7 +1,9 @@
 """The stage that syzygy_client infers for a Django migration. $SYZYGY names the program that analyses RunSQL; no database is needed."""
 
 import os
+import tempfile
 import unittest
+from pathlib import Path
 from typing import Any, Dict, List
 from unittest import mock
 
@@ -182,6 +184,15 @@ class InferenceTest(unittest.TestCase):
         self.assertEqual(verdict(drop, program="/nowhere/syzygy").kind, Kind.AMBIGUOUS)
         self.assertEqual(verdict(drop, program="/nowhere/syzygy", stage="post_deploy").kind, Kind.POST_DEPLOY)
         self.assertEqual(verdict([REMOVE], program="/nowhere/syzygy").kind, Kind.POST_DEPLOY)
+
+    def test_a_program_that_does_not_tell_either_stage_gives_no_verdict(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            older = Path(directory, "syzygy")
+            older.write_text(f"""#!/bin/sh\n"{os.environ["SYZYGY"]}" "$@" | sed -E 's/"either_stage":(true|false),//g'\n""")
+            older.chmod(0o755)
+            found = verdict([m.RunSQL("SELECT 1")], program=str(older))
+        self.assertEqual(found.kind, Kind.AMBIGUOUS)
+        self.assertIn("install the same version of both", found.why)
 
     def test_precedence(self) -> None:
         import syzygy

@@ -49,6 +49,12 @@ class PlanTest(CliTest):
         self.assertEqual(other.code, 82, other.err)  # the database is of one target
         self.assertIn(site.target, other.err)
 
+    def test_it_says_which_migrations_suit_either_stage(self) -> None:
+        site = self.site(m0001_users=USERS, m0002_read="SELECT 1;", m0003_empty="-- nothing", m0004_drop=EMAIL,
+                         m0005_marked="-- syzygy:stage pre_deploy\nSELECT 1;")  # fmt: skip
+        plan = self.json(syzygy("plan", site.dir, "--output", "json"))
+        self.assertEqual([step["id"] for step in plan["steps"] if step["either_stage"]], ["0002", "0003"])
+
     def test_a_revert_inverts_the_stage(self) -> None:
         site = self.site(m0001_users=USERS, m0002_add="ALTER TABLE users ADD COLUMN a int;\n-- syzygy:down\nALTER TABLE users DROP COLUMN a;",
                          m0003_drop=EMAIL + "\n-- syzygy:down\nALTER TABLE users ADD COLUMN email text;")  # fmt: skip

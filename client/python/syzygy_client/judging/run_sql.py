@@ -65,15 +65,18 @@ def judge_sql(ordered: Iterable[Any], vendor: str, program: str) -> Dict[Key, Ve
 
 def _plan(program: str, directory: str, dialect: str) -> Any:
     words = ["plan", ".", "--format", "plain", "--dialect", dialect, "--output", "json"]
-    return json.loads(run(program, words, directory, (0, EXIT_NO_PLAN), without_settings()))
+    answer = json.loads(run(program, words, directory, (0, EXIT_NO_PLAN), without_settings()))
+    if any("either_stage" not in step for step in answer.get("steps", ())):
+        raise Failed(f"the program {program} is older than syzygy-client; install the same version of both")
+    return answer
 
 
-def _verdict(step: Mapping[str, str]) -> Verdict:
+def _verdict(step: Mapping[str, Any]) -> Verdict:
     detail = _without_places(re.sub(r"^inferred: ", "", step["why"]))
     if step["stage"] == "post_deploy":
         return post(f"runs SQL that {detail}")
     if step["stage"] == "pre_deploy":
-        return EITHER if detail.startswith(("nothing in it", "no statements")) else pre(f"runs SQL that {detail}")
+        return EITHER if step["either_stage"] else pre(f"runs SQL that {detail}")
     return ambiguous(f"runs SQL whose stage cannot be inferred ({detail.partition(': ')[2] or detail})")
 
 
