@@ -2,10 +2,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+#include <sstream>
 #include <string>
 
+#include "migration/rewrite/sql/preconditions.h"
 #include "migration/sql/analysis.h"
 #include "migration/sql/generated/backfill.h"
+#include "migration/sql/generated/guard_text.h"
 #include "migration/sql/generated/legacy_swap.h"
 #include "migration/sql/generated/pattern.h"
 #include "migration/sql/generated/validation.h"
@@ -129,6 +133,29 @@ TEST(LegacySwaps, TheConversionIsReadFromTheTriggerFunction) {
       "NEW;\nEND\n";
   EXPECT_EQ(read_legacy_conversion(body), "extract(day FROM v)::int");
   EXPECT_EQ(read_legacy_conversion(replace_all(body, "RETURN", "NEW.v := 1; RETURN")), std::nullopt);
+}
+
+TEST(GuardText, EachCauseIsReadFromTheGuardThatSplitWrites) {
+  const Preconditions rename{.recipe = Preconditions::Recipe::kRename,
+                             .table = {ObjectKind::kTable, "", "users"},
+                             .table_sql = "users",
+                             .column = "name",
+                             .helper = "full_name"};
+  const std::string guard = guard_sql(rename, {.triggers = {}, .skipped_triggers = true});
+  EXPECT_TRUE(is_stopped_by_guard(guard, "P0001"));
+  EXPECT_FALSE(is_stopped_by_guard(guard, "55P03"));
+  EXPECT_FALSE(is_stopped_by_guard("DO $$ BEGIN RAISE 'no'; END $$", "P0001"));
+
+  std::set<GuardCause> causes;
+  std::istringstream lines(guard);
+  for (std::string line; std::getline(lines, line);) {
+    const GuardCause cause = guard_cause_of(line);
+    causes.insert(cause);
+    EXPECT_EQ(flag_accepting(cause).empty(), !line.contains("--allow-")) << line;
+    EXPECT_TRUE(line.contains(flag_accepting(cause))) << line;
+  }
+  EXPECT_THAT(causes, testing::ElementsAre(GuardCause::kFiredTrigger, GuardCause::kCannotSkipTriggers,
+                                           GuardCause::kPublication, GuardCause::kRowSecurity, GuardCause::kOther));
 }
 
 }  // namespace

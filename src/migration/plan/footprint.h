@@ -56,7 +56,7 @@ Footprint piece_footprint_of(Dialect dialect, const Statement& statement, const 
 
 // What file_footprint_of() tells apart. Each finds fewer conflicts than the one before, and none that is new.
 enum class FootprintDetail : std::uint8_t {
-  kTables,   // as in 0.7.0; does not mix with the others
+  kTables,   // in the plan hash of 0.8.0, for a first deployment; does not mix with the others
   kKeys,     // a table's keys, and the columns that queries read
   kColumns,  // also the columns that an UPDATE sets. REQUIRES: no migration so far hides_triggers().
   kRows,     // also rows with constant keys. REQUIRES: the same, and no statement stands for others.

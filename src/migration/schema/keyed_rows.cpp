@@ -17,8 +17,7 @@ bool is_self_contained(const Schema& schema, const KnownTable* table) {
   const auto calls_code = [](const KnownColumn& column) {
     return column.default_value.default_kind == DefaultKind::kFunction;
   };
-  return table != nullptr && !table->partitioned && table->parent.name.empty() && table->children.empty() &&
-         !table->row_security && schema.triggers().of(table->name).empty() &&
+  return table != nullptr && table->is_plain() && schema.triggers().of(table->name).empty() &&
          std::ranges::none_of(table->columns | std::views::values, calls_code);
 }
 

@@ -29,16 +29,16 @@ struct KnownColumn {
   bool generated = false;                     // GENERATED ALWAYS AS (...)
   bool owns_sequence = false;                 // serial or identity
   std::string not_null_name = {};             // of its NOT NULL constraint; empty: the server has chosen it
-  // It is split's converted copy of a column with a default, which the swap moves to it with dynamic SQL. Released
-  // clients infer stages without that, so only Schema::is_omittable() follows it.
+  // It is split's converted copy of a column with a default, which the swap moves to it with dynamic SQL. The stages
+  // in the plan hash of 0.8.0 ignore that, so only Schema::is_omittable() follows it.
   bool took_default = false;
   std::size_t order = 0;           // ascends with its position in the table; KnownTable::add() sets it
   op::Default default_value = {};  // DefaultKind::kNone also if a migration does not show it
 };
 
 struct KnownConstraint {
-  // What it takes to create the constraint again. Released clients infer stages without following a rename of a key's
-  // index or of a referenced table, or the drop of such a table, so only these fields follow them.
+  // What it takes to create the constraint again. The stages in the plan hash of 0.8.0 ignore a rename of a key's
+  // index or of a referenced table, and the drop of such a table, so only these fields follow them.
   struct Definition {
     std::size_t order = 0;  // of creation, among all definitions; 0: it has none
     std::string name = {};
@@ -78,8 +78,8 @@ struct KnownIndex {
   std::string method = {};                 // as in op::CreateIndex
   std::size_t order = 0;  // as in KnownConstraint::Definition, which replaces these two in an index of a key
   std::optional<std::string> body = {};
-  // It is unnamed, and has an expression or a numbered name. Released clients infer stages without it, so only the
-  // queries for a Dependent see it.
+  // It is unnamed, and has an expression or a numbered name. The stages in the plan hash of 0.8.0 ignore it, so only
+  // the queries for a Dependent see it.
   bool guessed = false;
   std::vector<std::string> spared_by = {};  // as in op::Constraint
 };
@@ -127,6 +127,11 @@ struct KnownTable {
   std::vector<ObjectName> children = {};  // tables that INHERIT from it; some may have been dropped since
   // Columns missing from `columns` that an INSERT may omit, because a migration dropped NOT NULL or set a default.
   std::set<std::string, std::less<>> omittable = {};
+
+  // Whether no partitioning, inheritance or row-level security decides which rows a statement on it reaches.
+  [[nodiscard]] bool is_plain() const {
+    return !partitioned && parent.name.empty() && children.empty() && !row_security;
+  }
 
   [[nodiscard]] const KnownColumn* column(std::string_view name) const;
   void add(KnownColumn column);

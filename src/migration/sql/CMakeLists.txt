@@ -9,7 +9,7 @@ syzygy_library(syzygy_migration_sql action.cpp builtins.cpp detail.cpp dialect.c
   editing/batch_key.cpp editing/batched_statement.cpp editing/clause_text.cpp editing/column_substitution.cpp editing/conflict_target.cpp
   editing/edits.cpp editing/existence_tests.cpp editing/rematch_query.cpp editing/row_expression.cpp editing/row_lookup.cpp editing/update_text.cpp
   generated/backfill.cpp generated/child_fill.cpp generated/guarded_fills.cpp generated/legacy_swap.cpp generated/moved_columns.cpp
-  generated/pattern.cpp generated/split_output.cpp generated/validation.cpp
+  generated/guard_text.cpp generated/pattern.cpp generated/split_output.cpp generated/validation.cpp
   analysis/analysis.cpp analysis/clauses.cpp analysis/deduplication.cpp analysis/name_uses.cpp analysis/schema_choice.cpp analysis/postgres_analysis.cpp
   analysis/sqlite_analysis.cpp analysis/sqlite_replay.cpp)
 target_link_libraries(syzygy_migration_sql PUBLIC syzygy_base Boost::json PRIVATE fmt::fmt pg_query SQLite3::SQLite3)

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/join.h"
-#include "migration/sql/generated/column_guard_text.h"
+#include "migration/sql/generated/guard_text.h"
 
 namespace syzygy::migration {
 namespace {

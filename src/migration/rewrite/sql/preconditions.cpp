@@ -1,3 +1,9 @@
+// All SQL in this file is written into steps, and is in their checksums: its queries, messages, hints and comments.
+// Stored steps keep their text. After a change here, `split` therefore writes other steps for the same migration, and
+// refuses to correct one that may have run them (workflow/edit/stored_steps.h). Some messages and hints are also read
+// back, by sql/generated/guard_text.cpp and by the Django package's online/runner.py and online/messages.py.
+//
+// The results of unsupported_feature() and its helpers are only printed, and can be reworded.
 #include "migration/rewrite/sql/preconditions.h"
 
 #include <fmt/format.h>

@@ -49,9 +49,6 @@ struct Tolerated {
   bool any_trigger = false;  // also those that no migration creates
 };
 
-// Occurs in every guard that may stop for a trigger which the backfill would fire.
-inline constexpr std::string_view kUnacceptedTrigger = "which split --allow-triggers has not accepted";
-
 // The feature that rules the recipe out, as in "table pings_may inherits from it"; empty if none is known.
 std::string unsupported_feature(const Schema& schema, const Preconditions& preconditions);
 
