@@ -92,8 +92,8 @@ bool needs_its_database(const Context& context, const migration::StepsFile& file
 std::vector<migration::Fix> fixes_for_step(const Migration& step, const Error& failed) {
   constexpr auto kCommand = migration::Fix::Kind::kCommand;
   const migration::StepsFile& file = *step.steps_file;
-  if (is_stopped_by_guard(step.up.text, metadata_of(failed, "sql_state")))
-    return fixes_for_guard(file, metadata_of(failed, "cause"), {});
+  if (migration::is_stopped_by_guard(step.up.text, metadata_of(failed, "sql_state")))
+    return fixes_for_guard(file, migration::guard_cause_of(metadata_of(failed, "cause")), {});
   return {migration::edit_fix("move the statement of that step, and those after it, to a migration of a later release"),
           {kCommand, "if an earlier version of syzygy wrote the steps, and no database has begun them, run",
            "rm " + for_shell(sanitize_line(file.path)) + " && " + file.split_command()}};

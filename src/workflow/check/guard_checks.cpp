@@ -27,17 +27,12 @@ bool file_leaves_obstacles(const Migration& written) {
   return leaves_obstacles(analyses);
 }
 
-// The pipeline may migrate as another role, for which these guards pass.
-bool depends_on_role(const std::string& obstacle) {
-  return obstacle.contains("this role cannot skip") || obstacle.contains("row-level security would hide");
-}
-
 CheckProblem stopped_steps(const Config& config, const migration::StepsFile& file, const Error& refusal) {
   const std::string obstacle = metadata_of(refusal, "obstacle");
   CheckProblem problem{"GUARD_FAILS",
                        {.file = file.original.up.path,
                         .problem = "its steps would stop in " + metadata_of(refusal, "database") + ": " + obstacle,
-                        .fixes = fixes_for_guard(file, obstacle, command_flags(config))}};
+                        .fixes = fixes_for_guard(file, migration::guard_cause_of(obstacle), command_flags(config))}};
   problem.diagnostic.fixes.push_back(migration::edit_fix("remove the cause from that database"));
   return problem;
 }
@@ -51,7 +46,7 @@ Result<void> add_stopped_steps(const Context& context, const std::vector<Migrati
     if (const auto own = steps.find(one.up.path); own != steps.end()) {
       auto passed = context.database.run_guards(context, one, own->second, is_settled);
       const std::string obstacle = passed ? "" : metadata_of(passed.error(), "obstacle");
-      if (depends_on_role(obstacle)) {
+      if (depends_on_role(migration::guard_cause_of(obstacle))) {  // the pipeline may migrate as another role
         context.reporter.warn(sanitize_line(one.up.path + ": its steps would stop for this role: " + obstacle));
       } else if (!obstacle.empty()) {
         problems.push_back(stopped_steps(context.config, *one.steps_file, passed.error()));

@@ -15,7 +15,7 @@
 #include "migration/rules/linter/lint_checkpoints.h"
 #include "migration/source/amended_files.h"
 #include "migration/source/steps.h"
-#include "migration/sql/text/keywords.h"
+#include "migration/sql/generated/guard_text.h"
 #include "migration/sql/uses/analysis_cache.h"
 #include "workflow/check/git.h"
 #include "workflow/check/repeatable_checks.h"
@@ -237,11 +237,12 @@ class Splits {
       }
       return {};
     }
-    if (remove_unused(given, recorded, drafts, draft, *migration)) {
+    if (remove_unused(given, recorded, drafts, draft)) {
       if (may_stay && given.empty()) return keep_steps(*migration);
       draft = drafts.with(overridden(recorded, given));
     }
-    if (auto refusal = is_stale ? std::nullopt : check_stored_steps(*migration, draft, schema)) {
+    if (auto refusal =
+            is_stale ? std::nullopt : check_stored_steps(*migration, draft, overridden(recorded, given), schema)) {
       result_.refusals.push_back({"STEPS_MAY_HAVE_RUN", std::move(*refusal)});
       return {};
     }
@@ -276,7 +277,8 @@ class Splits {
 
   // Splits the migration as it was before the edit, to tell the edit's effects from those of newer recipes.
   [[nodiscard]] std::optional<migration::Diagnostic> check_stored_steps(const migration::Migration& migration,
-                                                                        const Draft& draft, SchemaBefore schema) const {
+                                                                        const Draft& draft, const SplitAnswers& answers,
+                                                                        SchemaBefore schema) const {
     const migration::StepsFile* stored = migration.steps_file.get();
     if (stored == nullptr || args_.splits_again || !changes_stored_steps(*stored, draft)) return std::nullopt;
     // The catalog that such steps were written for is gone, so they cannot be written again for comparison.
@@ -290,8 +292,9 @@ class Splits {
     const migration::ProjectVerdict project{.severities = project_.severities, .released_with = project_.released_with};
     const SplitDrafts drafts(
         {config_, directory, *unedited, schema, project, {}, false, unreleased_before(directory.written(), *unedited)});
-    return refusal_to_rewrite(
-        *stored, draft, drafts.with(recorded_answers(dialect_of(config_), directory.written(), *unedited, false)));
+    return refusal_to_rewrite(*stored, draft,
+                              drafts.with(recorded_answers(dialect_of(config_), directory.written(), *unedited, false)),
+                              command_before({}, migration.up.path, answers) + database_flags());
   }
 
   [[nodiscard]] std::string database_flags() const {
@@ -305,7 +308,7 @@ class Splits {
     for (const migration::SplitPart& part : draft.split.parts) steps.push_back(part.up);
     auto passed = context_.database.run_guards(context_, migration, steps, is_settled);
     if (passed) return passed;
-    const std::string flag(flag_named_by_guard(metadata_of(passed.error(), "obstacle")));
+    const std::string flag(flag_accepting(migration::guard_cause_of(metadata_of(passed.error(), "obstacle"))));
     if (!flag.empty()) {
       passed.error().message +=
           "\nTo accept what the message describes, run: " + command_before({}, migration.up.path, given) +
@@ -334,18 +337,13 @@ class Splits {
   }
 
   // An answer is used if the result would differ without it. Returns whether any was removed.
-  bool remove_unused(SplitAnswers& given, const SplitAnswers& recorded, const SplitDrafts& drafts, const Draft& draft,
-                     const migration::Migration& migration) {
+  bool remove_unused(SplitAnswers& given, const SplitAnswers& recorded, const SplitDrafts& drafts, const Draft& draft) {
     const std::size_t before = given.size();
     for (const SplitAnswer& answer : SplitAnswers(given)) {
       SplitAnswers others = overridden(recorded, given);
       std::erase(others, answer);
       const bool replaces_another = overridden(recorded, {answer}).size() <= recorded.size();
-      // Released clients need this one to write the steps again.
-      const bool bridges =
-          answer.flag == "--bridge-renames" &&
-          migration::find_keyword(dialect_of(config_), migration.up.text, "RENAME") != std::string::npos;
-      if (!replaces_another && !bridges && has_same_parts(draft, drafts.with(others))) {
+      if (!replaces_another && has_same_parts(draft, drafts.with(others))) {
         std::erase(given, answer);
       } else {
         used_.insert(answer.text());
@@ -388,10 +386,9 @@ class Splits {
     return migration.steps_file ? migration.steps_file->released_with : 0;
   }
 
-  // A file that is named together with a database is checked against that. Released clients need the exact source.
+  // A file that is named together with a database is checked against that.
   [[nodiscard]] bool is_up_to_date(const migration::Migration& migration) const {
     return !args_.splits_again && has_current_steps(migration) &&
-           migration.up.content.starts_with(migration.steps_file->source) &&
            (is_branch_ ? !result_.split_again.contains(migration.up.path) : config_.database.empty());
   }
 

@@ -77,7 +77,7 @@ std::vector<std::size_t> statement_lines(migration::Dialect dialect, const migra
   return lines;
 }
 
-// An earlier version recorded a stage only in the steps that it affected.
+// Stored format: a file without `-- Stages:` records a stage only in the steps that it affects.
 SplitAnswers recorded_stages(migration::Dialect dialect, const migration::Migration& migration) {
   const migration::StepsFile& file = *migration.steps_file;
   const std::vector<std::size_t> lines = statement_lines(dialect, migration.up);

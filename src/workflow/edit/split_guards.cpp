@@ -9,6 +9,7 @@
 #include "base/escaping.h"
 #include "db/driver.h"
 #include "migration/rules/common/messages.h"
+#include "migration/sql/generated/guard_text.h"
 #include "migration/sql/generated/split_output.h"
 #include "migration/sql/text/statements.h"
 #include "workflow/edit/obstacles.h"
@@ -38,7 +39,6 @@ END $syzygy$)sql",
 
 std::vector<GuardedBlock> guarded_blocks(const std::vector<std::string>& steps, bool is_settled) {
   constexpr auto kDialect = migration::Dialect::kPostgres;
-  constexpr std::string_view kOtherType = "does not have the type that split expected', ";  // and the column
   std::vector<GuardedBlock> blocks;
   bool may_compare_types = true;
   for (const std::string& step : steps) {
@@ -56,9 +56,9 @@ std::vector<GuardedBlock> guarded_blocks(const std::vector<std::string>& steps, 
       const std::vector<std::string> columns = migration::lookups_of(statement.text).columns;
       // The steps may change that type before a later rename begins, as at the end of a conversion.
       if (may_compare_types && !columns.empty() &&
-          step.contains(std::string(kOtherType) + migration::as_sql_text(columns.front())))
+          step.contains(std::string(migration::kHasOtherType) + migration::as_sql_text(columns.front())))
         blocks.push_back({type_guard(*added, columns.front()), is_settled});
-      may_compare_types = may_compare_types && step.contains(kOtherType);
+      may_compare_types = may_compare_types && step.contains(migration::kHasOtherType);
     }
   }
   return blocks;

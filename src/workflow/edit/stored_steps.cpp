@@ -51,11 +51,13 @@ bool changes_stored_steps(const migration::StepsFile& stored, const Draft& draft
 }
 
 std::optional<migration::Diagnostic> refusal_to_rewrite(const migration::StepsFile& stored, const Draft& draft,
-                                                        const Draft& unedited) {
+                                                        const Draft& unedited, const std::string& split_command) {
   const GeneratedSteps steps = steps_after(stored, draft);
   const std::size_t kept = count_equal_steps(stored.steps, steps);
   if (kept >= std::min(stored.steps.size(), count_unedited_steps(stored, steps, unedited))) return std::nullopt;
   const std::string abandon = migration::suggest(migration::suggested::kAbandon, {}, {stored.original.id.value});
+  // Only the steps file records which migrations shipped with it, so without that file an earlier step may change too.
+  const std::size_t first_changed = stored.released_with == 0 ? kept + 1 : 1;
   return migration::Diagnostic{
       .file = stored.original.up.path,
       .problem = sanitize_line(fmt::format(
@@ -65,8 +67,9 @@ std::optional<migration::Diagnostic> refusal_to_rewrite(const migration::StepsFi
       .fixes = {migration::edit_fix("leave the migration and its steps as they were merged, let them finish, and make "
                                     "any change in a new migration"),
                 {migration::Fix::Kind::kCommand,
-                 "if no database has begun these steps, or " + abandon + " has taken them back in each one, run",
-                 "rm " + for_shell(sanitize_line(stored.path)) + " && " + stored.split_command()},
+                 fmt::format("if no database has begun step {}, or {} has taken the steps back in each one, run",
+                             first_changed, abandon),
+                 "rm " + for_shell(sanitize_line(stored.path)) + " && " + sanitize_line(split_command)},
                 migration::edit_fix("split it with the version of syzygy that wrote the steps")}};
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "migration/rules/diagnostics/diagnostic.h"
 #include "migration/source/steps_file.h"
@@ -16,8 +17,8 @@ namespace syzygy::workflow {
 bool changes_stored_steps(const migration::StepsFile& stored, const Draft& draft);
 
 // `unedited` is what `split` writes today for the text and the answers that `stored` was written for. Nullopt if the
-// first step that `draft` changes is one that the edit changes too.
+// first step that `draft` changes is one that the edit changes too. `split_command` has every answer of `draft`.
 std::optional<migration::Diagnostic> refusal_to_rewrite(const migration::StepsFile& stored, const Draft& draft,
-                                                        const Draft& unedited);
+                                                        const Draft& unedited, const std::string& split_command);
 
 }  // namespace syzygy::workflow

@@ -330,8 +330,8 @@ std::string Migrations::in_tool_syntax(const std::string& message) const {
 
 std::string Migrations::failure_text(const StepId& step, const applier::StepFailed& failed) const {
   std::string text = in_tool_syntax(failed.message) + stale_steps_advice(request_.dialect, directory_, step);
-  if (is_stopped_by_guard(failed.statement, failed.sql_state))
-    text += guard_advice(directory_, step, failed.cause, options_.command_flags);
+  if (migration::is_stopped_by_guard(failed.statement, failed.sql_state))
+    text += guard_advice(directory_, step, migration::guard_cause_of(failed.cause), options_.command_flags);
   if (!failed.exists) return text;
   text += "\nIf the database already has every change of this migration, record it without running it: " +
           migration::suggest(migration::suggested::kHistoryMarkApplied, options_.command_flags, {step.value});

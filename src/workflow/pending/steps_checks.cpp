@@ -65,20 +65,7 @@ std::string stale_steps_advice(migration::Dialect dialect, const std::vector<mig
          step->steps_file->split_command();
 }
 
-// Users' steps files hold these guards, so only their text and their message can identify them.
-bool is_stopped_by_guard(std::string_view sql, std::string_view sql_state) {
-  constexpr std::string_view kRaised = "P0001";
-  return sql_state == kRaised && sql.contains("the original migration again with --database");
-}
-
-std::string_view flag_named_by_guard(std::string_view message) {
-  for (const std::string_view flag : {"--allow-triggers", "--allow-published"}) {
-    if (message.contains(flag)) return flag;
-  }
-  return {};
-}
-
-std::vector<migration::Fix> fixes_for_guard(const migration::StepsFile& file, std::string_view message,
+std::vector<migration::Fix> fixes_for_guard(const migration::StepsFile& file, migration::GuardCause cause,
                                             const migration::CommandFlags& flags) {
   constexpr auto kCommand = migration::Fix::Kind::kCommand;
   // `split` takes no --tenant. The URL is missing from the flags if it has a secret, and comes from the environment.
@@ -86,13 +73,13 @@ std::vector<migration::Fix> fixes_for_guard(const migration::StepsFile& file, st
   const std::string command =
       file.split_command(database.contains("--database") ? database : " --database URL" + database);
   std::vector<migration::Fix> fixes{{kCommand, "to write steps for this database, run", command}};
-  if (const std::string flag(flag_named_by_guard(message)); !flag.empty() && !file.answers.contains(flag))
+  if (const std::string flag(flag_accepting(cause)); !flag.empty() && !file.answers.contains(flag))
     fixes.push_back({kCommand, "to also accept what the message describes, run", command + " " + flag});
   return fixes;
 }
 
 std::string guard_advice(const std::vector<migration::Migration>& directory, const StepId& failed,
-                         std::string_view message, const migration::CommandFlags& flags) {
+                         migration::GuardCause cause, const migration::CommandFlags& flags) {
   const migration::Migration* step = migration::find_migration(directory, failed);
   if (step == nullptr || step->step == 0) return "";
   std::string advice;
@@ -100,7 +87,7 @@ std::string guard_advice(const std::vector<migration::Migration>& directory, con
     advice = "\nhint: before you split the migration again, take back its applied steps: " +
              suggest(migration::suggested::kAbandon, flags, {migration::migration_id(failed).value});
   }
-  for (const migration::Fix& fix : fixes_for_guard(*step->steps_file, message, flags))
+  for (const migration::Fix& fix : fixes_for_guard(*step->steps_file, cause, flags))
     advice += "\nhint: " + fix.words + ": " + fix.code;
   return advice;
 }

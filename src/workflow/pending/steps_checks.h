@@ -4,13 +4,13 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "migration/plan/suggestion.h"
 #include "migration/rules/verdict/verdict.h"
 #include "migration/source/formats.h"
 #include "migration/source/steps_file.h"
+#include "migration/sql/generated/guard_text.h"
 #include "workflow/check/git.h"
 #include "workflow/config.h"
 
@@ -29,16 +29,12 @@ std::vector<Error> faults_of_steps_files(const Config& config, const BranchFiles
 std::string stale_steps_advice(migration::Dialect dialect, const std::vector<migration::Migration>& directory,
                                const StepId& failed);
 
-// Whether the failure of this generated SQL is the refusal of a guard, which a split with --database may answer.
-bool is_stopped_by_guard(std::string_view sql, std::string_view sql_state);
-// The flag of `split` that the message of a guard names as its answer; empty if it names none.
-std::string_view flag_named_by_guard(std::string_view message);
-// The commands that write the steps again for the database in which one of their guards has raised `message`.
-std::vector<migration::Fix> fixes_for_guard(const migration::StepsFile& file, std::string_view message,
+// The commands that write the steps again for the database in which one of their guards has stopped them.
+std::vector<migration::Fix> fixes_for_guard(const migration::StepsFile& file, migration::GuardCause cause,
                                             const migration::CommandFlags& flags);
 // Like stale_steps_advice(): those commands, for a step that is_stopped_by_guard().
 std::string guard_advice(const std::vector<migration::Migration>& directory, const StepId& failed,
-                         std::string_view message, const migration::CommandFlags& flags);
+                         migration::GuardCause cause, const migration::CommandFlags& flags);
 
 // The project's settings for the verdict. With `steps_files = true`, it also objects to blocked tables.
 migration::VerdictOptions verdict_options(const Config& config);

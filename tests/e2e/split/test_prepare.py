@@ -170,6 +170,9 @@ class WholeBranch(Branch):
         self.write("0002_index.steps", steps.replace(";\n", "; \n").rstrip())
         self.syzygy("check")
         self.assertEqual(self.checksums(), before)
+        trimmed = self.read("0002_index.steps")
+        self.syzygy("split")
+        self.assertEqual(self.read("0002_index.steps"), trimmed)
         self.write("0002_index.sql", sql.replace("'a \n", "'a\n"))
         self.syzygy("check", code=65)
 

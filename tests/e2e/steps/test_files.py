@@ -20,7 +20,7 @@ class Writing(StepsTest):
         self.assertEqual((project.root / SOURCE).read_text(), RENAME + INDEX)
         self.assertEqual(git(project, "status", "--porcelain", "migrations").splitlines(), [f"?? {SOURCE}", f"?? {STEPS}"])
         header = (project.root / STEPS).read_text().split("-- syzygy:steps")[0]
-        for line in ("DO NOT EDIT", "2  pre-deploy   backfill column full_name", "post-deploy  rename column", "Answers: --bridge-renames"):
+        for line in ("DO NOT EDIT", "2  pre-deploy   backfill column full_name", "post-deploy  rename column", "column has both names"):
             self.assertIn(line, header)
         checked = self.ends(0, project.run(*CHECK, "--strict"), "0002_change.sql:", "create index users_visits")
         self.assertNotIn(".steps", checked.out)
@@ -181,6 +181,14 @@ class MissingSteps(StepsTest):
         new = self.project(True, m0001_users=USERS, m0002_change=INDEX)
         (new.root / "syzygy.toml").write_text("steps_files = true\n")
         self.ends(0, self.deploy(new, "--dir", "migrations", "--pre-deploy"), "2 applied")
+
+    def test_a_merged_migration_that_had_no_recipe_runs_without_them(self):
+        project = self.started(base="CREATE TABLE posts (slug text UNIQUE, title text); CREATE TABLE links (slug text);", coordinated=True)
+        (project.root / SOURCE).write_text(
+            "ALTER TABLE links ADD FOREIGN KEY (slug) REFERENCES posts (slug);\nALTER TABLE posts ADD UNIQUE (slug, title);\n"
+        )
+        self.ends(65, project.run(*CHECK), f"syzygy split {SOURCE}")
+        self.ends(0, self.deploy(project), "1 applied")
 
     def test_a_waiver_replaces_them(self):
         project = self.started(coordinated=True)

@@ -42,7 +42,7 @@ class SecondFormat(StepsTest):
         project = self.started()
         configuration, steps = project.root / "syzygy.toml", project.root / STEPS
         configuration.write_text(FIRST_FORMAT)
-        self.split(project, RENAME + INDEX, BRIDGE)
+        self.split(project, RENAME + INDEX)
         self.assertIn("-- syzygy:steps 1 ", steps.read_text())
         commit(project)
         self.ends(0, project.run(*LOCAL, "--pre-deploy"))
@@ -50,7 +50,8 @@ class SecondFormat(StepsTest):
 
         configuration.write_text(SECOND_FORMAT)
         self.ends(0, project.run("split", SOURCE), "is up to date")
-        self.ends(0, project.run("split", SOURCE, BRIDGE), "rewrote")
+        steps.unlink()
+        self.ends(0, project.run("split", SOURCE), "wrote")
         self.assertIn("-- syzygy:steps 2 ", steps.read_text())
         self.ends(0, project.run("check", "--base", "main"))
         self.assertEqual(self.plan_hash(project), before)

@@ -1,6 +1,7 @@
 """Steps that another version wrote are never changed by accident, and a gap in them is reported."""
 
 import re
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -14,6 +15,8 @@ ALTER TABLE purses ADD CONSTRAINT in_range CHECK (cents >= 0 AND cents <= 100000
 ALTER TABLE purses DROP CONSTRAINT covered;
 """
 WITH_GAP = (Path(__file__).parents[1] / "fixtures/check_with_gap.steps").read_text()  # as 0.8.0 wrote them for CHANGE
+RENAME = "ALTER TABLE purses RENAME cents TO amount;\nUPDATE purses SET amount = amount + 1;\n"
+RENAME_STEPS = (Path(__file__).parents[1] / "fixtures/rename_and_update.steps").read_text()  # of 0.8.0; step 4 has another guard today
 GAP = "constraint covered of table purses is missing from step 1 until step"
 EARLY, LATE = ("migrate", "--local", "--pre-deploy"), ("migrate", "--local", "--post-deploy")
 
@@ -40,7 +43,7 @@ class StoredSteps(StepsTest):
         """Runs the printed command that deletes the steps, and splits again."""
         [(removal, split)] = re.findall(r"(rm \S+) && (.*)", refused.out + refused.err)
         subprocess.run(removal, shell=True, cwd=project.root, check=True)
-        self.ends(0, project.run(*split.split()[1:]))
+        self.ends(0, project.run(*shlex.split(split)[1:]))
 
     def test_a_branch_cannot_add_steps_with_a_gap(self):
         project = self.with_old_steps()
@@ -76,6 +79,19 @@ class StoredSteps(StepsTest):
         refused = self.ends(65, project.run("split", SOURCE), "would change step 1", "abandon 0002", "the version of syzygy that wrote")
         self.assertEqual((project.root / STEPS).read_text(), WITH_GAP)
         self.follow(project, refused)
+
+    def test_a_rename_of_another_version_is_corrected_between_its_stages(self):
+        project = self.started(base=PURSES)
+        (project.root / SOURCE).write_text(RENAME)
+        (project.root / STEPS).write_text(RENAME_STEPS)
+        self.merged(project)
+        self.ends(0, project.run(*EARLY))
+        (project.root / SOURCE).write_text(RENAME.replace("+ 1", "+ 2"))
+        self.ends(0, project.run("withdraw", "0002", "--corrected", "--reason", "the bonus was too low"))
+        refused = self.ends(65, project.run("split", SOURCE, "--stage", "post_deploy"), "if no database has begun step 4")
+        self.follow(project, refused)
+        self.ends(0, project.run(*LATE))
+        self.assertEqual(project.sql("SELECT amount FROM purses"), [(502,)])
 
     def test_a_database_does_not_change_merged_steps_of_another_version(self):
         project = self.merged(self.with_old_steps())
