@@ -68,6 +68,19 @@ bool has_key_on_added_column(std::span<const Action> actions) {
   });
 }
 
+// The order of a foreign key and a new key of its referenced table depends on their columns.
+bool has_key_on_referenced_table(std::span<const Action> actions) {
+  return std::ranges::any_of(actions, [&](const Action& key) {
+    const auto refers = [&](const Action& action) { return same_object(action.other, key.table()); };
+    const auto has_reference = [&](const Action& action) {
+      return refers(action) || std::ranges::any_of(parts_of(action), refers);
+    };
+    const ConstraintKind kind = constraint_kind(key);
+    return (kind == ConstraintKind::kUnique || kind == ConstraintKind::kPrimaryKey) &&
+           std::ranges::any_of(actions, has_reference);
+  });
+}
+
 // Each UPDATE computes a column from others, and no new column has a default.
 bool is_basic_fill(std::span<const Action> actions) {
   return std::ranges::all_of(actions, [](const Action& action) {
@@ -93,7 +106,8 @@ bool certainly_needs_steps(const Migration& migration, std::string_view rule) {
   if (!has_basic_recipe(rule) || (has_fill && !(has_single_actions && is_basic_fill(actions)))) return false;
   if (actions.size() == 1) return !actions.front().is<op::ChangeRows>();
   const auto rest = std::ranges::find_if_not(actions, is_basic_change);
-  return !migration.up.stage && std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions);
+  return !migration.up.stage && std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions) &&
+         !has_key_on_referenced_table(actions);
 }
 
 // Tries `split` on migrations in the order of the directory.
