@@ -10,6 +10,7 @@
 
 #include "base/escaping.h"
 #include "base/join.h"
+#include "base/percent.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "migration/rules/diagnostics/tool_syntax.h"
@@ -346,16 +347,11 @@ void render(const LintView& view, std::string_view format, const Sink& sink) {
   sink(text(view, sink));
 }
 
+// GitHub decodes only these characters, so all others must stay as they are.
 std::string for_workflow_command(std::string_view text, bool property) {
+  const std::string_view special = property ? "%\n\r:," : "%\n\r";
   std::string escaped;
-  for (const char c : text) {
-    const bool also = property && (c == ':' || c == ',');
-    if (c == '%' || c == '\n' || c == '\r' || also) {
-      escaped += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    } else {
-      escaped.push_back(c);
-    }
-  }
+  for (const char c : text) escaped += special.contains(c) ? percent_encode({&c, 1}) : std::string(1, c);
   return escaped;
 }
 
