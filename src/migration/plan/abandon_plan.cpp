@@ -41,7 +41,7 @@ std::string undo_of_failure(const Undo& undo) {
       "DROP INDEX IF EXISTS " + undo.index);
 }
 
-// Earlier versions of split left out the schema of some objects, and their undo is recorded as they wrote it.
+// Stored format: a recorded undo may lack the schema of its objects.
 void add_schemas(const std::vector<Migration>& migrations, const Migration& abandoned,
                  const std::vector<AppliedStep>& steps, std::map<StepId, Undo, IdOrder>& undos) {
   Schema before;

@@ -176,7 +176,7 @@ Result<void> AppliedHistory::check_order(const Migration& migration, const Stage
   const AppliedStep* highest_step = nullptr;
   bool all_pre_deploy = true;
   for (const AppliedStep* later : applied_after(id)) {
-    // Earlier versions applied every directory by number, and such a database must be able to continue.
+    // A stored history may have been applied by number, whatever the directory, and must be able to continue.
     if (!has_number(later->id) || IdOrder{}(later->id, id)) continue;
     if (may_have_been_overtaken(id, *later) || may_follow(migration, *later)) continue;
     highest_step = later;

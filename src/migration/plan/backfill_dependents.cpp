@@ -16,7 +16,7 @@ namespace {
 bool runs_code(const Action& action) {
   if (const auto* const change = action.as<op::AlterColumnType>()) return change->converts;
   if (const auto* const column = action.as<op::AddColumn>()) return column->default_kind == DefaultKind::kFunction;
-  // Released versions must plan alike, so this list cannot follow may_read_rows() and may_change_rows().
+  // This list is in the plan hash of 0.8.0, so it cannot follow may_read_rows() and may_change_rows().
   return action.is<op::Write, op::Truncate, op::Select, op::Opaque, op::Refresh>();
 }
 

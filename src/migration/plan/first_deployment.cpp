@@ -51,7 +51,7 @@ bool ExistingObjects::exists(const ObjectName& object, bool any_schema) const {
 
 bool ExistingObjects::changed_by(const Action& action, std::string_view statement, bool any_schema) const {
   if (action.temporary || !has_lasting_effect(action)) return false;
-  // Unlike has_unknown_effects(), this omits the update of an extension, because released versions must plan alike.
+  // Unlike has_unknown_effects(), this omits the update of an extension, as in the plan hash of 0.8.0.
   if (action.is<op::Opaque, op::Unknown>()) return named_in(statement);
   if (action.object.kind == ObjectKind::kSchema) {
     return !creates_new(action) && schemas_.contains(to_lower(action.object.name));

@@ -299,7 +299,7 @@ class ForwardPlanner {
     return tie ? std::optional(Obstacle{blocked.in_order[tie->number], tie->why}) : std::nullopt;
   }
 
-  // `migrate` honours such a declaration, as released clients do.
+  // Only the author is refused. `migrate` honours such a declaration, as in the plan hash of 0.8.0.
   [[nodiscard]] Result<void> check_declaration(const Pending& pending, const Blocked& blocked) const {
     const Migration& migration = *pending.migration;
     if (!request_.for_author || !migration.depends || blocked.in_order.empty()) return {};

@@ -94,7 +94,7 @@ PlannedStep planned(const Migration& migration, StepId id, Direction direction, 
   if (takes_any(decision)) {
     decision.stage = asked == PlanStage::kPostDeploy ? Stage::kPostDeploy : Stage::kPreDeploy;
   }
-  // Released clients run such a migration as unknown in a plan for both stages, and the plan hash must equal theirs.
+  // In the plan hash of 0.8.0, such a migration has an unknown stage if the plan is for both stages.
   const bool unstaged = asked == PlanStage::kAll && decision.source == StageSource::kContext;
   planned.step = {std::move(id), direction, unstaged ? Stage::kUnknown : decision.stage, script.content,
                   read.mode.atomic};

@@ -17,7 +17,7 @@ namespace syzygy::migration::planning {
 struct Read : ReadStatements {
   TransactionMode mode;
   Footprint footprint;  // file_footprint_of(), which decides whether a plan is refused
-  // footprint_of(), which decides what a plan leaves out. That is part of its hash, so it stays as it was released.
+  // footprint_of(), which decides what a plan leaves out. That is in the plan hash of 0.8.0, so it cannot change.
   Footprint wide_footprint;
 };
 

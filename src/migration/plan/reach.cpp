@@ -23,8 +23,8 @@ SqlReferences references_with(Dialect dialect, std::string_view code, const Defi
   found.words.insert(bound.types.begin(), bound.types.end());
   found.functions.insert(bound.routines.begin(), bound.routines.end());
   found.all_columns = found.all_columns || definition.whole_row;
-  // Released clients read a catalog's definitions as SQL, and their plans must equal ours. They take a column called
-  // old or new for a whole row, and the keywords below for columns.
+  // In the plan hash of 0.8.0, a catalog's definitions are read as SQL: a column called old or new counts as a whole
+  // row, and the keywords below count as columns.
   for (const graph::ColumnUse& use : bound.columns) found.all_columns |= use.column == "old" || use.column == "new";
   if (!definition.text.empty()) return found;
   if (definition.kind == Definition::Kind::kRoutine) found.words.insert({"language", definition.language, "return"});

@@ -37,7 +37,7 @@ StageDecision StageDecider::decide(const Migration& migration, Read& read) {
   }
   // A replaced baseline needs no stage.
   if (analyses.size() != read.statements.size()) return {};
-  if (migration.repeatable) schema_.assume_anything();  // an earlier version may have created anything
+  if (migration.repeatable) schema_.assume_anything();  // an earlier text of it may have created anything
   const auto said =
       classify(analyses, migration.up.no_transaction || !read.mode.atomic, request_.stages.new_constraint, schema_);
   return decide_stage(migration, migration.up, read.statements, analyses, said, request_.stages, read.times);

@@ -33,7 +33,7 @@ std::string_view effect_on_rows(const Action& action, bool of_split) {
   if (of_split) return {};  // its guards and its dynamic SQL change no rows
   // Until then, the name may belong to a column that is about to be dropped with what the program has written.
   if (action.is<op::AddColumn, op::CreateTable>()) return "adds a table or column";
-  // Unlike runs_unknown_code(), this omits the update of an extension, because released versions must plan alike.
+  // Unlike runs_unknown_code(), this omits the update of an extension, as in the plan hash of 0.8.0.
   return action.is<op::Call, op::HiddenCode, op::Unknown>() ? "runs code that may change rows" : "";
 }
 
@@ -112,7 +112,7 @@ std::optional<ToolStepObstacle> obstacle_to_passing(const PlanRequest& request, 
                                                     const Migration& later) {
   const std::string change_files =
       "Replace " + tool_step.up.path + " with SQL; or correct either stage with -- syzygy:stage";
-  // Released clients apply both stages of such a first deployment when the plan that defers is refused.
+  // In the plan hash of 0.8.0, such a first deployment has both stages when the plan that defers is refused.
   const bool tries_to_defer = request.first_deployment && request.first_deployment->lacked_from;
   if (request.stage != PlanStage::kPreDeploy || tries_to_defer || !may_be_recorded_late(tool_step.up.captured))
     return ToolStepObstacle{"no migration can pass a pending tool step", change_files};

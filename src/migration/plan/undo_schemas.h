@@ -17,7 +17,7 @@ namespace syzygy::migration {
 Undo with_schemas(Undo undo, std::string_view step, const Schema& before);
 
 // For the undo of a step whose SQL is no longer known: an index or constraint that it would drop although that is
-// older than the migration, as "index users_email". Earlier versions recorded such an undo without its schema.
+// older than the migration, as "index users_email". Such an undo may be stored without its schema.
 std::optional<std::string> older_object_in(const Undo& undo, const Schema& before);
 
 }  // namespace syzygy::migration

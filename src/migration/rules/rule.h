@@ -214,7 +214,7 @@ class Report {
     std::optional<Citation> citation = {};
     std::optional<BatchObstacle> obstacle = {};
     std::string objects = {};           // that its question names, if there are several
-    bool spares_written_steps = false;  // 0.7.0 may have written steps without asking this, and `check` accepts those
+    bool spares_written_steps = false;  // stored steps of 0.7.0 have no answer to this, and `check` accepts them
   };
   void add(Entry entry) { entries_.push_back(std::move(entry)); }
   // `message` says what this statement does: "drops column email of table users, which old code still reads". It is

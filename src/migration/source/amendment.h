@@ -5,7 +5,7 @@
 //
 // A withdrawn migration keeps its file, which then does nothing. So its number stays taken, its tool finds no gap, and
 // any client notices the changed checksum where the earlier text is applied. The line is an ordinary comment, because
-// released clients do not compare the checksum of a file with an unknown marker. The format is stored.
+// that is its stored format.
 #pragma once
 
 #include <cstdint>

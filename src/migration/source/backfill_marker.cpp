@@ -23,7 +23,7 @@ std::expected<BackfillMarker, std::string> read_backfill_marker(Dialect dialect,
                              "\"; its options are background, locked and by=COLUMN,..., each at most once");
     }
   }
-  // A worker of an earlier version would run the queued statement without the locks.
+  // A worker runs the queued statement without the locks.
   if (marker.background && marker.locked)
     return std::unexpected("-- syzygy:backfill cannot be both background and locked; remove one of the options");
   return marker;

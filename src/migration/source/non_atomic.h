@@ -1,7 +1,7 @@
 // non_atomic.h - finds the migrations that cannot be atomic, for a tool that commits each statement by itself. Pure.
 //
-// Whether a migration is atomic is part of the plan hash. So a file stays atomic, as in released clients, unless it is
-// certain to fail in a transaction.
+// Whether a migration is atomic is in the plan hash of 0.8.0. So a file stays atomic unless it is certain to fail in a
+// transaction.
 #pragma once
 
 #include <span>

@@ -3,7 +3,7 @@
 //   /* read */ SELECT id, title FROM stories;
 //
 // On empty tables a loop sends only its outer query. That shows where the loop is, but not what it uses, so a read
-// serves only the rules. The label is an ordinary comment, because released clients reject an unknown marker.
+// serves only the rules. Stored format: the label is an ordinary comment, not a marker.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@ inline constexpr std::string_view kReadsTable = "it reads table ";  // as the re
 
 bool is_recorded_read(const Statement& statement);
 
-// The table that the tool marker names, if the file has no reads because 0.5.0 or an earlier release has captured it.
+// The table that the tool marker names, if the file has no reads, as in the stored format of 0.5.0 and before.
 std::optional<ObjectName> unrecorded_read_of(const Script& script);
 
 // Whether it is a tool step with a read of either kind.

@@ -1,7 +1,7 @@
 // released_steps.h - recognises what a step does by its SQL, in files and records that do not say it. Pure.
 //
-// Those are steps files of format 1, the migrations that `split` writes without steps files, and the undo that released
-// versions recorded in a database. A new kind of step needs nothing here.
+// Those are steps files of format 1, the migrations that `split` writes without steps files, and an undo that a
+// database has stored only as SQL. A new kind of step needs nothing here.
 #pragma once
 
 #include <span>

@@ -29,7 +29,7 @@ namespace syzygy::migration {
 inline constexpr std::string_view kStepsExtension = ".steps";
 inline constexpr std::size_t kStepsMax = 999;  // of one migration
 
-// Released versions refuse the second.
+// The setting steps_format chooses which is written. Both are read.
 enum class StepsFormat : std::uint8_t { kFirst = 1, kSecond = 2 };
 
 struct GeneratedStep {
@@ -38,7 +38,7 @@ struct GeneratedStep {
 };
 
 // The tables that the steps were written for (rewrite/write/steps_binding.h). It is a comment in the header, which
-// released clients ignore and no step's checksum covers:
+// no step's checksum covers:
 //
 //   -- Tables: DIGEST after DIGEST [with DIGEST] [and a database]
 struct StepsBinding {
@@ -47,7 +47,7 @@ struct StepsBinding {
   std::string tables;           // of the facts about them
   std::string earlier;          // of the texts of all earlier migrations
   bool used_database = false;   // split has also read a catalog
-  std::string companions = {};  // of the migrations in StepsFile::released_with; 0.4.0 wrote none
+  std::string companions = {};  // of the migrations in StepsFile::released_with; none in the stored format of 0.4.0
 };
 
 struct StepsFile {
@@ -57,7 +57,7 @@ struct StepsFile {
   std::string answers = {};                  // the flags of `split`, quoted for a shell, each after a blank
   bool edited = false;                       // since `split` wrote it
   std::optional<Error> refusal = {};         // the file cannot be read, or was written for another text of the original
-  std::optional<StepsBinding> binding = {};  // earlier versions wrote none
+  std::optional<StepsBinding> binding = {};  // a stored file may have none
   std::string source = {};                   // the first digits of the checksum that the original had at the time
   bool has_same_statements = false;          // the original has changed at most in comments and white space
   std::vector<std::string> stages = {};      // see with_digests()

@@ -191,7 +191,7 @@ class TemplateFiller {
   }
 
   Evaluated begin_if(TemplateAction& action, std::size_t at) {
-    // Released versions have left this in a comment as text, and histories hold the checksum of that.
+    // Stored histories hold the checksum of the text in which this stays in its comment, unevaluated.
     if (in_comment(text_, at)) return std::unexpected(kOnlyTern);
     open_.push_back({at, is_writing() ? Branch::kNotFound : Branch::kPassed});
     return choose(action);

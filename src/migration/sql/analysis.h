@@ -29,7 +29,7 @@ struct StatementTraits {
   bool plain_wrapper = false;              // a BEGIN or COMMIT without options, which our transaction can replace
   bool alters_table = false;               // its actions are the commands of one ALTER TABLE: see in_order()
   bool is_block = false;                   // its actions are those of a DO block, so any of them may be skipped
-  std::vector<std::string> rare_builtins;  // that a SELECT in it or in its body calls; see builtins.h
+  std::vector<std::string> rare_builtins;  // that a SELECT in it or its body calls; only for the plan hash of 0.8.0
   // The relations, types and functions that it names, once each, as written; not pg_catalog's.
   std::vector<ObjectName> names;
 

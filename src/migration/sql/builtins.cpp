@@ -14,7 +14,7 @@ constexpr auto kVolatile = std::to_array<std::string_view>(
      "pg_advisory_xact_lock", "pg_notify", "pg_sleep", "random", "set_config", "setval", "timeofday",
      "uuid_generate_v1", "uuid_generate_v1mc", "uuid_generate_v4", "uuidv4", "uuidv7"});
 
-// Stages and plan hashes depend on this list, so never edit it.
+// The functions that 0.8.0 knows. This list exists only to keep plan hashes equal with it, so never edit it.
 // clang-format off
 constexpr std::string_view kCommonFunctions[] = {
     "abs", "age", "array_agg", "array_append", "array_cat", "array_dims", "array_fill", "array_length", "array_lower",

@@ -21,7 +21,7 @@ enum class Volatility : std::uint8_t {
 std::optional<Volatility> volatility_of(std::string_view name);
 // All listed functions of that volatility.
 std::span<const std::string_view> functions_of(Volatility volatility);
-// Whether it is stable or immutable, but 0.8.0 takes its call for unknown code. Plan hashes must stay equal.
+// Whether it is stable or immutable, but its call counts as unknown code in the plan hash of 0.8.0.
 bool is_rare_builtin(std::string_view name);
 
 // Whether the word must be quoted to be a table or column name.

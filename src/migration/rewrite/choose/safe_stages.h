@@ -1,6 +1,6 @@
 // safe_stages.h - moves statements before the deployment where the history proves that old code cannot notice them.
 //
-// Stage inference may not use these proofs, because released clients must infer the same stages. The steps record the
+// Stage inference may not use these proofs, because the stages are in the plan hash of 0.8.0. The steps record the
 // result instead. Pure; PostgreSQL only.
 #pragma once
 

@@ -15,8 +15,8 @@ Replacement create_partitioned_index(const Context& context, const Action& actio
   Piece index = principal_piece(stage, 0, context.no_transaction ? "" : context.statement);
   index.kind = StepKind::kCreateIndex;
   context.note(
-      "syzygy migrate builds the index CONCURRENTLY on each partition before it runs this statement; another tool, or "
-      "an earlier version, blocks writes during the build");
+      "syzygy migrate builds the index CONCURRENTLY on each partition before it runs this statement; another tool "
+      "blocks writes during the build");
   return Pieces{std::move(index)};
 }
 

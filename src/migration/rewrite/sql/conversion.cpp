@@ -107,7 +107,7 @@ class ConversionAnalyzer {
     if (known == nullptr || known->type.empty() || schema_.stored_as(type) != type) return false;
     const bool is_lenient = is_one_of(type_named(type).name, {"int4", "int8", "numeric", "float8", "text"});
     const TypeChange change = type_change(schema_, known->type, type);
-    // An integer fits too, but released steps have a handler for it, and must keep their text.
+    // An integer fits too, but its handler is harmless, and is in the checksums of stored steps; see preconditions.cpp.
     if (type_named(type).name == "float8" && !change.alike) return false;
     return known->type == type || (is_lenient && !change.narrows);
   }

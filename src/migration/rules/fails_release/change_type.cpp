@@ -38,7 +38,7 @@ const Rule kChangeType{
                .changes_model = true,
                .if_no = "if old code needs the old type",
                .if_yes = "if old code works with the new type, convert the column while old code still runs"},
-    .also_ignored_as = {&kNarrowType},  // as which 0.5.0 reported a change from an integer to a float
+    .also_ignored_as = {&kNarrowType},  // stored ignore comments of 0.5.0 name it, for an integer to a float
     .when = When::kBeforeDeployment,
     .despite_stage = true,
     .triggers =

@@ -1,7 +1,7 @@
 // order.h - finds the repeatable migrations that Flyway runs in another order.
 //
 // Flyway compares descriptions as text, with spaces for underscores. Syzygy compares IDs, with numbers by value, and
-// cannot follow Flyway, because the order is part of the hash on which regions with released clients agree. Pure.
+// cannot follow Flyway, because the order is in the plan hash of 0.8.0. Pure.
 #pragma once
 
 #include <span>

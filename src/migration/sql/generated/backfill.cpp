@@ -23,8 +23,7 @@ std::string skip_triggers_body(Triggers triggers) {
                      triggers == Triggers::kSkip ? "IF EXISTS (SELECT FROM {table}) THEN RAISE; END IF" : "NULL");
 }
 
-// Released clients recognise the text for Triggers::kFire byte for byte, including its comments. They run the others
-// as written.
+// Stored format: a backfill in a file of format 1 is recognised by this text. It is also in the checksums of steps.
 std::string backfill_body(Filled filled, Triggers triggers, bool prefer_columns) {
   constexpr std::string_view kLoop = R"(
 DECLARE

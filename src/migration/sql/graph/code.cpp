@@ -11,9 +11,10 @@
 namespace syzygy::migration::graph {
 namespace {
 
-// Regions with different versions must compute equal plans. So a plan sees only those columns of a write that released
-// versions see, and the table that they misread. `previous` is the last earlier target that may update.
-void add_as_released(const WriteTarget& target, const WriteTarget* previous, const TokenList& tokens, Writes& writes) {
+// Adds the write as it counts in the plan hash of 0.8.0, which misses some of its columns, and misreads one table.
+// `previous` is the last earlier target that may update.
+void add_as_in_plan_hash(const WriteTarget& target, const WriteTarget* previous, const TokenList& tokens,
+                         Writes& writes) {
   using Form = WriteTarget::Form;
   const RowChanges how{target.inserts, target.updates, target.deletes};
   std::span<const std::string> assigned = target.assigned;
@@ -120,7 +121,7 @@ Writes writes_of(Dialect dialect, std::string_view code) {
   const TokenList tokens(dialect, code);
   const WriteTarget* previous = nullptr;
   for (const WriteTarget& target : write_targets(dialect, code)) {
-    add_as_released(target, previous, tokens, writes);
+    add_as_in_plan_hash(target, previous, tokens, writes);
     if (target.updates) previous = &target;
   }
   bool upserts = false;
