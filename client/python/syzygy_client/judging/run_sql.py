@@ -66,9 +66,14 @@ def judge_sql(ordered: Iterable[Any], vendor: str, program: str) -> Dict[Key, Ve
 def _plan(program: str, directory: str, dialect: str) -> Any:
     words = ["plan", ".", "--format", "plain", "--dialect", dialect, "--output", "json"]
     answer = json.loads(run(program, words, directory, (0, EXIT_NO_PLAN), without_settings()))
+    require_current_plan(program, answer)
+    return answer
+
+
+def require_current_plan(program: str, answer: Mapping[str, Any]) -> None:
+    """Raises :class:`Failed` if the JSON of ``syzygy plan`` lacks a field that this package reads."""
     if any("either_stage" not in step for step in answer.get("steps", ())):
         raise Failed(f"the program {program} is older than syzygy-client; install the same version of both")
-    return answer
 
 
 def _verdict(step: Mapping[str, Any]) -> Verdict:

@@ -35,6 +35,7 @@ from ...judging.lingering_keys import COLUMN_BLOCKS_DELETES, LINGERING_RULES, TA
 from ...judging.losses import LATE_KEY, MISSED, SHARED_DEFAULT, Loss, of_each_fill, of_release, of_unknown_releases
 from ...judging.marked_backfills import backfill_advice, is_batched, marked_operations
 from ...judging.order import order_advice
+from ...judging.run_sql import require_current_plan
 from ...judging.temporary_keys import TemporaryKeys
 from ...judging.waiting import may_be_waiting
 from ...online.binding import StaleSteps, stale_steps
@@ -618,10 +619,11 @@ class Project:
             )
         except (Failed, ValueError):
             return  # lint reports errors in the files
+        require_current_plan(self.program, told)
         for step in told["steps"]:
             key = keys[os.path.basename(step["file"])]
             inferred = key in wanted and step["source"] == "inferred" and not self._decided(key)
-            if inferred and stages[key] and step["stage"] != stages[key] and "nothing in it" not in step["why"]:
+            if inferred and stages[key] and step["stage"] != stages[key] and not step["either_stage"]:
                 why = re.sub(r"^inferred: | \([^()]*\)$", "", step["why"])
                 runner = "migrate" if self.inference else "django-syzygy"
                 message = f"{runner} runs it {stages[key]}, and by its SQL it is {step['stage']}: it {why}"
