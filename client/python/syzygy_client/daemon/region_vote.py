@@ -25,7 +25,7 @@ class Ready(NamedTuple):
 
 def rollout_of(view: Message, party: str, release: str, deployed: bool = False) -> Rollout:
     """`deployed` is --deployed."""
-    if not view.get("running") and not any(one.get("hasReported") for one in view.get("regions", [])):
+    if not any(one.get("hasReported") for one in view.get("regions", [])):
         return Rollout()
     region, live = _region(view, party), _live_releases(view, party)
     barred = release in region.get("barredReleases", [])
