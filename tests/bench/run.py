@@ -60,7 +60,7 @@ from programs import Programs, Release
 
 # The rows of docs/performance.md, by section.
 PAGE = (
-    *("stall", "stall distance", "django round trips"),
+    *("stall", "stall distance", "common runs", "django round trips"),
     *("backfill", "constant fill", "django loop"),
     *("type change", "key", "move", "table move"),
     *("drop", "undo"),
@@ -97,6 +97,7 @@ def rows_of(bench: Bench) -> dict[str, Callable[[], None]]:
         "branch renames": lambda: branch_row.split_branch(bench, "renames"),
         "stall": lambda: stall_row.stall(bench),
         "stall distance": lambda: distance_row.distance(bench),
+        "common runs": lambda: distance_row.common_runs(bench),
         "backfill": lambda: backfill_row.backfill(bench),
         "constant fill": lambda: fill_row.constant_fill(bench),
         "type change": lambda: type_change_row.type_change(bench),
