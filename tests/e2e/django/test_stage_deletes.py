@@ -49,6 +49,12 @@ class DeleteTest(StagedTest):
         self.manage("migrate")
         self.assertEqual(self.shop.query(KEPT), [])
 
+    def test_a_protecting_relation_counts_until_its_removal_has_run(self) -> None:
+        self.develop("Line(Model): guard = ForeignKey(Order, PROTECT, null=True, related_name='+')")
+        self.manage("migrate")
+        self.develop("Line(Model): pass")
+        self.assertIn(f"{WARNING}shop_line.order_id", self.develop("Line(Model): order = ForeignKey(Order, CASCADE, null=True)"))
+
     def test_ignore_gate_tries_the_keys_and_keeps_none(self) -> None:
         self.develop("Line(Model): order = ForeignKey(Order, CASCADE)")
         first = max(path.stem for path in Path(self.shop.scratch.path).glob("shop/migrations/0*.py"))

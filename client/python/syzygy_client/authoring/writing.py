@@ -16,7 +16,7 @@ from django.db.models import NOT_PROVIDED
 from ..analysis.on_delete import Deletes, changes_relations
 from ..analysis.stage.config import Key, parse_stage
 from ..analysis.stage.fields import null_note
-from ..analysis.stage.operations import advance
+from ..analysis.stage.operations import advance, replay
 from ..analysis.stage.verdict import BREAKS, UNKNOWN_EFFECT, Kind, Verdict
 from ..judging.branching import Branching
 from ..judging.findings import Finding, only_late_advice
@@ -24,7 +24,7 @@ from ..judging.inference import GENERATED, QUESTION, Inference, Origin, keeping_
 from ..judging.losses import Loss
 from ..judging.order import order_advice
 from ..judging.reviewer import Reviewer
-from ..judging.waiting import deferred
+from ..judging.waiting import deferred, may_be_waiting
 from ..online.steps_file import source_path
 from ..stages import Stage
 from .asking import Interview
@@ -68,7 +68,7 @@ class SplitsMigrations(BaseCommand):
         old.real_apps = before.real_apps - (changes.keys() - _related_apps(before))
         before.real_apps = before.real_apps - changes.keys()
         add_fields_first(changes, before)
-        self._warn_about_deletes(old, state_after(before, changes), inference.connection)
+        self._warn_about_deletes(old, state_after(before, changes), inference, {*updated.values()})
         self.interview = Interview(inference.connection, self.log_output if self.interactive and not self.dry_run else None, updated)
         if self.update:
             _refuse_mixed_update(changes, inference, updated, before.clone())
@@ -186,10 +186,17 @@ class SplitsMigrations(BaseCommand):
             self.log("")
             return NOT_PROVIDED
 
-    def _warn_about_deletes(self, old: ProjectState, new: ProjectState, connection: Any) -> None:
-        if changes_relations(old, new):
-            for text in Deletes(old.apps, new.apps).warnings(connection):
-                self.stderr.write(f"warning: {text}")
+    def _warn_about_deletes(self, old: ProjectState, new: ProjectState, inference: Inference, updated: Set[Key]) -> None:
+        if not changes_relations(old, new):
+            return
+        # Old code still has the relations that an earlier run has removed for the same release.
+        running, pending = inference.empty_state(), may_be_waiting(inference).keys() | updated
+        for migration in inference.ordered:
+            for operation in () if (migration.app_label, migration.name) in pending else migration.operations:
+                replay(running, migration.app_label, operation)
+        running.real_apps = old.real_apps
+        for text in Deletes(running.apps, new.apps).warnings(inference.connection):
+            self.stderr.write(f"warning: {text}")
 
     def _settle(self, questions: List[Tuple[Loss, Any]]) -> None:
         for loss in self.interview.left_open(questions):
