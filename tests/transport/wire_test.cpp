@@ -392,7 +392,7 @@ engine::TargetState example() {
   now.opened_at = Instant{999'000};
   now.elected_at = Instant{999'500};
   record.rounds.push_back(now);
-  return {"epoch-1", record, Instant{1'001'000}, false};
+  return {.epoch = "epoch-1", .commit = "", .record = record, .at = Instant{1'001'000}};
 }
 
 TEST(Response, ATargetIsShownWholeNewestRoundFirst) {
