@@ -50,6 +50,19 @@ Result<history::Snapshot> snapshot_with_all_backfills(Migrations& migrations) {
   return snapshot;
 }
 
+// A read that fails may be the first sign of a failover, so it is repeated until the new primary can answer.
+Result<history::Snapshot> snapshot_after_failover(const Context& context, Migrations& migrations) {
+  constexpr Duration kFailoverPatience{30'000};
+  const BootTime until = BootClock::now() + kFailoverPatience;
+  auto snapshot = snapshot_with_all_backfills(migrations);
+  if (!snapshot) context.reporter.warn("could not confirm that the backfill is queued: " + snapshot.error().message);
+  while (!snapshot && BootClock::now() < until && context.stop.signal() == 0) {
+    static_cast<void>(db::pause(kBackfillPollEvery, context.quit));
+    snapshot = snapshot_with_all_backfills(migrations);
+  }
+  return snapshot;
+}
+
 history::Snapshot without_backfills_of_tenants(history::Snapshot snapshot) {
   const history::StepStates states(snapshot);
   std::erase_if(snapshot.backfills, [&](const history::BackfillRecord& backfill) {
@@ -76,7 +89,8 @@ bool BackfillWait::runs_again(Ended& ended) {
 bool BackfillWait::await(Ended& ended, const Migrations::SeenBackfills& seen) {
   const migration::CommandFlags flags = command_flags(context_.config);
   if (!seen.waiting) {
-    const auto snapshot = snapshot_with_all_backfills(migrations_);
+    const auto snapshot =
+        seen.queued ? snapshot_after_failover(context_, migrations_) : snapshot_with_all_backfills(migrations_);
     if (!snapshot) return false;
     if (seen.queued && !history::is_done(*snapshot, *seen.queued)) return true;  // lost in a failover
     name_incomplete(ended, *snapshot, migrations_, flags);
