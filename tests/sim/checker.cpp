@@ -611,7 +611,8 @@ void Checker::answered(const Asked& asked, const round::Command& command, const 
         continue;
       }
       for (const round::Member& member : r.members) {
-        if (member.incarnation == renew->incarnation && member.standing == round::Standing::kLive &&
+        // A process can leave in the commit that stores its renewal. Its vote then stays, without a lease.
+        if (member.incarnation == renew->incarnation && round::is_present(member) &&
             member.lease_until < *reply.lease_until) {
           broke("1: " + member.incarnation.value + " was told of a lease that is not stored");
         }
