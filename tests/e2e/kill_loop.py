@@ -10,6 +10,7 @@ party must have been told the same.
 
 prints the seed first, and at the end how often each process was hit in each state, as a daemon told it at that moment. What is done is
 kept in build/kill-loop: an interrupted loop goes on where it stopped. The seed draws what is tried; when it strikes is up to the machine.
+If SYZYGY_RELEASED names the `syzygy` of the last release, the `syzygyd` beside it is one of the three daemons.
 """
 
 import argparse
@@ -82,7 +83,10 @@ class Field:
         self.name = store
         self.targets = targets
         self.store: Any = Redis() if store == "redis" else Postgres() if store == "postgresql" else None
-        self.daemons = [Daemon(*FLAGS, store=self.store.url if self.store else "") for _ in range(1 if self.store is None else 3)]
+        released = os.environ.get("SYZYGY_RELEASED")
+        earlier = os.path.join(os.path.dirname(released), "syzygyd") if released else ""
+        programs = [""] if self.store is None else ["", earlier, ""]
+        self.daemons = [Daemon(*FLAGS, store=self.store.url if self.store else "", program=program) for program in programs]
         self.locks = [threading.Lock() for _ in self.daemons]
         self.calm = [0.0] * len(self.daemons)
 
