@@ -336,9 +336,9 @@ Result<void> EngineOfLanes::read_targets(std::span<const std::string> names,
   SYZYGY_TRY(for_each_record(store_, keys, [&](std::size_t index, const store::Loaded& stored) {
     TargetState state;
     auto record = round::decode(stored.bytes);
+    state.frozen = !record;  // one damaged target must not hide the others
     if (record) state.record = *std::move(record);
     state.record.target = TargetName{names[index]};
-    state.frozen = !record;  // one damaged target must not hide the others
     state.epoch = state.record.epoch.empty() ? store_.epoch() : state.record.epoch;
     state.commit = stored.version.commit;
     state.at = state.record.now;
