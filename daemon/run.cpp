@@ -161,7 +161,7 @@ class Daemon {
     web.collectables = {make_metrics(*grpc_, connections_, gauges_, *activity_, certificate_ends_at_, *notifier_)};
     web.log = [](const std::string& text) { log::info(text, {{"part", "http"}}); };
     http_ = SYZYGY_TRY(http::Server::start(*service_, std::move(web)));
-    // Last, so that /livez answers while it reads a large or distant store. Other requests are told to try again.
+    // Last, so that /livez answers while it reads a large or distant store. Other requests get a retryable error.
     SYZYGY_TRY(engine_->start([this](const engine::Update& update) { observe(update); }));
 
     const std::string http = with_port(config_.http, http_->port());
