@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 string(COMPARE NOTEQUAL "${CMAKE_PROJECT_VERSION}" "" parent_has_version)  # for subproject.cmake; must precede project()
-project(syzygy VERSION 0.8.0 LANGUAGES CXX)
+project(syzygy VERSION 0.9.0 LANGUAGES CXX)
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   include(cmake/subproject.cmake)

@@ -8,7 +8,7 @@ services:
   syzygyd:
     build:
       context: ..
-    image: syzygy:0.8.0
+    image: syzygy:0.9.0
     command:
       - syzygyd
       - --http=0.0.0.0:7410

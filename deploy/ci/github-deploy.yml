@@ -28,7 +28,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'workflow_dispatch' }}
 
 env:
-  SYZYGY_IMAGE: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_IMAGE: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
   SYZYGY_RELEASE: ${{ inputs.commit || github.sha }} # a scheduled run applies what is ready, from any later commit
   SYZYGY_TOKEN_FILE: /secrets/token
 

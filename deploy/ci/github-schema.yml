@@ -14,7 +14,7 @@ permissions:
   contents: read
 
 env:
-  SYZYGY_IMAGE: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_IMAGE: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
   SCRATCH: postgresql://postgres@127.0.0.1:5432/postgres
 
 jobs:

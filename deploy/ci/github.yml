@@ -14,7 +14,7 @@ permissions:
   pull-requests: write # for the comment
 
 env:
-  SYZYGY_IMAGE: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+  SYZYGY_IMAGE: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
 
 jobs:
   migrations:

@@ -4,7 +4,7 @@
 #
 # The branch's code can read the copy, so scope the variables for those commands to the environment "rehearsal", and protect that.
 rehearse:
-  image: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+  image: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
   environment:
     name: rehearsal
     action: verify

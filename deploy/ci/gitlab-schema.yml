@@ -3,7 +3,7 @@
 # needs this service and --scratch too. Add a daily pipeline schedule with the variables SCHEDULE=drift and DATABASE_URL, which names a role
 # that can only read the schema syzygy.
 .scratch:
-  image: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+  image: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
   services:
     - name: postgres:17
       alias: scratch

@@ -10,7 +10,7 @@ migrations:
       changes:
         paths: ["migrations/**/*", "syzygy.toml"]
   variables:
-    SYZYGY_IMAGE: registry.example.com/syzygy:0.8.0 # docker build -t ... . in Syzygy's repository
+    SYZYGY_IMAGE: registry.example.com/syzygy:0.9.0 # docker build -t ... . in Syzygy's repository
     MIGRATIONS: migrations
     GIT_DEPTH: "0" # the merge base is found in the history
     # The checkout belongs to another user than the one that the image runs as.

@@ -142,7 +142,7 @@ spec:
             - --allow-incompatible
             - "--dir=/syzygy/image/app/migrations"
             - --timeout=30m
-          image: "registry.example.com/syzygy:0.8.0"
+          image: "registry.example.com/syzygy:0.9.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           env:
@@ -200,7 +200,7 @@ spec:
             - sh
             - -c
             - exit 0
-          image: "registry.example.com/syzygy:0.8.0"
+          image: "registry.example.com/syzygy:0.9.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           env:
@@ -250,7 +250,7 @@ spec:
               mountPath: /run/syzygy
         # Keep this last, so that it starts immediately before the application and stops after it.
         - name: syzygy-sidecar
-          image: "registry.example.com/syzygy:0.8.0"
+          image: "registry.example.com/syzygy:0.9.0"
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command:
@@ -433,7 +433,7 @@ spec:
               mountPath: /syzygy/config
       containers:
         - name: syzygy-migrate
-          image: "registry.example.com/syzygy:0.8.0"
+          image: "registry.example.com/syzygy:0.9.0"
           imagePullPolicy: IfNotPresent
           workingDir: /syzygy/config
           command:
@@ -604,7 +604,7 @@ spec:
                   mountPath: /syzygy/config
           containers:
             - name: syzygy-migrate
-              image: "registry.example.com/syzygy:0.8.0"
+              image: "registry.example.com/syzygy:0.9.0"
               imagePullPolicy: IfNotPresent
               workingDir: /syzygy/config
               command:

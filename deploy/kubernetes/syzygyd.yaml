@@ -56,7 +56,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: syzygyd
-          image: registry.example.com/syzygy:0.8.0
+          image: registry.example.com/syzygy:0.9.0
           command:
             - syzygyd
             - --http=:7410

@@ -4,4 +4,4 @@ The import name differs from django-syzygy's ``syzygy``, so that both can be ins
 ``makemigrations`` and the ``syzygy*`` commands. :class:`syzygy_client.quorum.SyzygyQuorum` is a quorum backend for django-syzygy.
 """
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
