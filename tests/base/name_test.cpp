@@ -4,8 +4,17 @@
 
 #include <string>
 
+#include "base/hex.h"
+
 namespace syzygy {
 namespace {
+
+TEST(Hex, DecodesOnlyWhatItEncodes) {
+  std::string bytes;
+  for (int value = 0; value < 256; ++value) bytes.push_back(static_cast<char>(value));
+  EXPECT_EQ(from_hex(in_hex(bytes)), bytes);
+  for (const char* other : {"0", "0g", "g0", "-1", "AB"}) EXPECT_FALSE(from_hex(other)) << other;
+}
 
 TEST(Name, PrintableUtf8IsAName) {
   for (const char* good : {"eu-west", "a", "Zürich 1", "東京", "a/b:c"}) EXPECT_TRUE(check_name("party", good)) << good;

@@ -38,18 +38,8 @@ constexpr std::chrono::milliseconds kListenAgainMax{1'000};
 constexpr std::chrono::milliseconds kPooledAgain{30'000};
 constexpr std::size_t kCatchUpMax = 1'000;
 
-int digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  return c >= 'a' && c <= 'f' ? c - 'a' + 10 : 0;
-}
-
-std::string unhex(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size() / 2);
-  for (std::size_t i = 0; i + 1 < text.size(); i += 2)
-    bytes.push_back(static_cast<char>(digit(text[i]) << 4 | digit(text[i + 1])));
-  return bytes;
-}
+// The server sends bytea as hexadecimal text. Only a notification from another program can have anything else.
+std::string bytea_of(std::string_view text) { return from_hex(text).value_or(""); }
 
 std::uint64_t number(std::string_view text) {
   std::uint64_t value = 0;
@@ -72,14 +62,14 @@ std::optional<Loaded> loaded_of(std::string_view text) {
   loaded.version.epoch = take_until(text, ':');
   loaded.version.counter = number(take_until(text, ':'));
   loaded.version.commit = take_until(text, ':');
-  loaded.bytes = unhex(text);
+  loaded.bytes = bytea_of(text);
   return loaded;
 }
 
 // A row of Statements::load.
 std::optional<Loaded> loaded_of(const pg::Row& row) {
   if (row[4].empty()) return std::nullopt;
-  return Loaded{{row[4], number(row[5]), row[6]}, unhex(row[7])};
+  return Loaded{{row[4], number(row[5]), row[6]}, bytea_of(row[7])};
 }
 
 // A PostgreSQL array in its text form.
@@ -537,7 +527,7 @@ void PostgresStore::Inside::heard(const std::string& payload) {
     rest.remove_prefix(end + 1);
   }
   if (fields.size() != 5 || fields[0] == address_.handle) return;
-  hint(unhex(fields[4]), {std::string(fields[1]), number(fields[2]), std::string(fields[3])});
+  hint(bytea_of(fields[4]), {std::string(fields[1]), number(fields[2]), std::string(fields[3])});
 }
 
 // Whether a pooled session keeps its server connection, as it does in session mode. In the other modes the connection
@@ -576,7 +566,7 @@ void PostgresStore::Inside::catch_up(pg::Session& session) {
   const auto rows = session.run(statements_.since, {std::to_string(highest_.load()), std::to_string(kCatchUpMax)});
   if (!rows) return;
   for (const pg::Row& row : *rows) {
-    if (!row[4].empty()) hint(unhex(row[4]), {row[5], number(row[6]), row[7]});
+    if (!row[4].empty()) hint(bytea_of(row[4]), {row[5], number(row[6]), row[7]});
   }
 }
 
@@ -656,7 +646,7 @@ Result<std::vector<Listed>> PostgresStore::scan(std::string_view prefix, std::st
       {in_hex(from), in_hex(prefix_end(prefix)), std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<Listed> page;
   for (const pg::Row& row : rows) {
-    if (!row[4].empty()) page.push_back({unhex(row[4]), {row[5], number(row[6]), row[7]}});
+    if (!row[4].empty()) page.push_back({bytea_of(row[4]), {row[5], number(row[6]), row[7]}});
   }
   return page;
 }
@@ -667,7 +657,7 @@ Result<std::vector<HistoryRow>> PostgresStore::history(const std::string& key, s
                                                    std::to_string(std::min<std::uint64_t>(limit, kColumnMax))}));
   std::vector<HistoryRow> page;
   for (const pg::Row& row : rows) {
-    if (!row[4].empty()) page.push_back({number(row[4]), unhex(row[5])});
+    if (!row[4].empty()) page.push_back({number(row[4]), bytea_of(row[5])});
   }
   return page;
 }

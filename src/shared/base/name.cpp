@@ -5,26 +5,10 @@
 #include <string>
 
 #include "base/hex.h"
+#include "base/utf8.h"
 
 namespace syzygy {
 namespace {
-
-// Decodes one code point at the front of `bytes` and removes it. False if it is malformed.
-bool next_code_point(std::string_view& bytes, std::uint32_t& point) {
-  const auto lead = static_cast<unsigned char>(bytes.front());
-  const std::size_t size = lead < 0x80 ? 1 : lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-  if ((lead >= 0x80 && lead < 0xC2) || lead > 0xF4 || bytes.size() < size) return false;
-  point = size == 1 ? lead : lead & (0x7Fu >> size);
-  for (std::size_t i = 1; i < size; ++i) {
-    const auto byte = static_cast<unsigned char>(bytes[i]);
-    if ((byte & 0xC0) != 0x80) return false;
-    point = (point << 6) | (byte & 0x3Fu);
-  }
-  static constexpr std::uint32_t kSmallest[] = {0, 0, 0x80, 0x800, 0x10000};
-  if (point < kSmallest[size] || point > 0x10FFFF || (point >= 0xD800 && point <= 0xDFFF)) return false;
-  bytes.remove_prefix(size);
-  return true;
-}
 
 bool is_control(std::uint32_t point) {
   return point < 0x20 || (point >= 0x7F && point < 0xA0) || point == 0x2028 || point == 0x2029;

@@ -1,7 +1,6 @@
 #include "workflow/tenants/stored_directory.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <sstream>
 #include <utility>
@@ -20,14 +19,7 @@ std::string stored_entry(const std::string& kind, const std::string& name, const
 
 std::optional<std::string> read_hex_field(std::istream& text, char end) {
   std::string hex;
-  if (!std::getline(text, hex, end) || hex.size() % 2 != 0) return std::nullopt;
-  std::string bytes;
-  for (const char* digits = hex.data(); digits != hex.data() + hex.size(); digits += 2) {
-    unsigned char byte = 0;
-    if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return std::nullopt;
-    bytes.push_back(static_cast<char>(byte));
-  }
-  return bytes;
+  return std::getline(text, hex, end) ? from_hex(hex) : std::nullopt;
 }
 
 migration::SourceFile stored_file(const migration::Listing& listing, const std::string& name, std::string bytes) {

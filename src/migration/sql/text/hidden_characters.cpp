@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/utf8.h"
 #include "migration/sql/text/lexer.h"
 
 namespace syzygy::migration {
@@ -62,16 +63,10 @@ struct Character {
 
 // Invalid UTF-8 counts as one ordinary character per byte.
 Character character_at(std::string_view text, std::size_t at) {
-  const auto byte = [&](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U; };
-  const unsigned first = byte(at);
-  const std::size_t size = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : first >= 0xC0 ? 2 : 1;
-  if (size == 1) return {first < 0x80 ? static_cast<char32_t>(first) : 0, 1};
-  char32_t value = first & (0xFFU >> (size + 1));
-  for (std::size_t i = 1; i < size; ++i) {
-    if ((byte(at + i) & 0xC0U) != 0x80U) return {0, 1};
-    value = value << 6U | (byte(at + i) & 0x3FU);
-  }
-  return {value, size};
+  std::string_view rest = text.substr(at);
+  std::uint32_t value = 0;
+  if (!next_code_point(rest, value)) return {};
+  return {value, text.size() - at - rest.size()};
 }
 
 bool is_foreign(std::string_view text, std::size_t at) {
