@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 [ $# != 0 ] || { echo "usage: scripts/builtin_functions.sh URL..." >&2; exit 2; }
 export LC_ALL=C
 
-functions=$(for url; do psql -XAt -F ' ' -f scripts/builtin_functions.sql "$url"; done | sort -k1,1 -k2,2nr | awk '!seen[$1]++')
+functions=$(for url; do psql -XAt -v ON_ERROR_STOP=1 -F ' ' -f scripts/builtin_functions.sql "$url" || exit; done | sort -k1,1 -k2,2nr | awk '!seen[$1]++')
 
 # names VOLATILITY: the lines of a sorted list.
 names() { awk -v wanted="$1" '$2 == wanted {printf "\"%s\", ", $1}' <<<"$functions" | fold -s -w 117 | sed 's/^/    /; s/ $//'; }
