@@ -162,23 +162,6 @@ std::string_view sarif_level(migration::Severity severity) {
                                                      : "note";
 }
 
-// A path as a URI reference: what is not plain is percent-encoded.
-std::string uri(std::string_view path) {
-  static constexpr std::string_view kHex = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : path) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '/' ||
-                       c == '.' || c == '_' || c == '-' || c == '~';
-    if (plain) {
-      out.push_back(c);
-    } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out.append({'%', kHex[byte >> 4], kHex[byte & 15]});
-    }
-  }
-  return out;
-}
-
 std::string sarif(const LintView& view) {
   json::array rules;
   const std::span<const migration::Rule* const> known = view.presentation.rules;
@@ -206,12 +189,13 @@ std::string sarif(const LintView& view) {
   for (const migration::Finding* const one : shown) {
     const migration::Finding& finding = *one;
     const auto index = std::ranges::find(known, finding.rule) - known.begin();
+    const std::string uri = percent_encode(finding.file, "/");
     json::object result{{"ruleId", std::string(finding.rule->id)},
                         {"ruleIndex", index},
                         {"level", std::string(sarif_level(finding.severity))},
                         {"message", {{"text", finding.message + "\nInstead: " + finding.safe}}},
                         {"locations", json::array{json::object{{"physicalLocation",
-                                                                {{"artifactLocation", {{"uri", uri(finding.file)}}},
+                                                                {{"artifactLocation", {{"uri", uri}}},
                                                                  {"region",
                                                                   {{"startLine", finding.place.line},
                                                                    {"startColumn", finding.place.column},
