@@ -38,7 +38,7 @@ def _status(bench: Bench, server: type[Redis | Postgres], targets: int) -> float
             join_alone(f"http://{daemon.http}", f"target-{number}")
         relay.set_round_trip(ROUND_TRIP_MS / 1000)
         began = time.monotonic()
-        listed = run(bench.syzygy, "status", "--daemon", daemon.grpc, "--connect-timeout", "10m")  # 0.7.0 needs minutes
+        listed = run(bench.syzygy, "status", "--daemon", daemon.grpc, "--connect-timeout", "10m")
         seconds = time.monotonic() - began
         relay.set_round_trip(0)
     if listed.count("target-") < targets:

@@ -106,7 +106,7 @@ TEST(Context, ARecreatedViewRunsWhereItsColumnsServeBothReleases) {
     EXPECT_EQ(stage_with(query), kUnknown) << query;
   }
   EXPECT_EQ(stage_of("DROP VIEW feed CASCADE; CREATE VIEW feed AS SELECT *, 2 AS rank FROM posts"), kUnknown);
-  // Released clients cannot infer it, and the plan hash must equal theirs.
+  // Its stage is unknown in the plan hash of 0.8.0.
   EXPECT_EQ(planned("DROP VIEW feed; CREATE VIEW feed AS SELECT *, 2 AS rank FROM posts").step.stage, kUnknown);
 }
 

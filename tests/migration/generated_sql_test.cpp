@@ -45,7 +45,7 @@ TEST(SqlPattern, GivesUpOnUnboundedBacktracking) {
   EXPECT_FALSE(match_sql(text, "{p} a {q} a {r} a {s} a {t} b"));
 }
 
-// What version 0.1.0 wrote. Released clients run a backfill in batches only if it has exactly this text.
+// A stored backfill of 0.1.0. It runs in batches only if it has exactly this text.
 constexpr std::string_view kReleasedBackfill = R"(DO $syzygy$
 DECLARE
   batch CONSTANT bigint := 200;  -- pages

@@ -47,7 +47,7 @@ TEST(NonAtomic, AFileWithAStatementThatATransactionRefuses) {
   EXPECT_FALSE(becomes_non_atomic("BEGIN; CREATE INDEX CONCURRENTLY i ON users (id); COMMIT"));
 }
 
-// A released client may have applied each of these in one transaction.
+// Each of these is atomic in the plan hash of 0.8.0.
 TEST(NonAtomic, NoFileThatCouldSucceedInATransaction) {
   for (const char* other : {
            "ALTER TABLE users ALTER note SET DEFAULT 'guest'",

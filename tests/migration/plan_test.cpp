@@ -283,7 +283,7 @@ TEST(FirstDeployment, KeepsThePlanWhereTheStageLeavesNothingOut) {
   EXPECT_EQ(plan(simple, {}, first({})).plan, plan(simple, {}, request(PlanStage::kPreDeploy)).plan);
 }
 
-// Its caller then applies both stages. Released clients do so too, and must come to the same plan.
+// Its caller then applies both stages, as in the plan hash of 0.8.0.
 TEST(FirstDeployment, DefersNoUpdateThatALaterOneOfTheTableWouldPass) {
   std::vector all{migration("1", "CREATE TABLE a (x int, y int);"), migration("2", "UPDATE a SET x = 1;"),
                   migration("3", "UPDATE a SET y = 1;")};

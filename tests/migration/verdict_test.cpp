@@ -866,7 +866,7 @@ TEST(ReleasedSplit, WaitsOnlyForWhatChangesItsColumns) {
   EXPECT_FALSE(overtakes("DROP TRIGGER audit ON items"));
 }
 
-// Released clients defer it, and the plan hash must equal theirs.
+// It is deferred in the plan hash of 0.8.0.
 TEST(ReleasedSplit, StillDefersAnEmptyMigration) {
   std::vector<Migration> directory = released_split("widen");
   append_file(directory, "");

@@ -198,7 +198,7 @@ TEST(Codec, ReadsVersionOne) {
   EXPECT_EQ(encode(*read).front(), '\x02');
 }
 
-// A daemon of 0.1.0 reads up to version 2: it must read whatever it would not misread, and no more.
+// A record is written in the lowest version that holds it, because 0.8.0 calls any other corrupt.
 TEST(Codec, OnlyAStepOfUnknownStageNeedsVersionThree) {
   Record record;
   record.target = TargetName{"orders"};

@@ -239,7 +239,7 @@ bool has_same_sql(const RecordedMigration& migration, const migration::Script& s
   // The digest of a tool step covers its code, for which a hash of the source or its acceptance is the better evidence.
   const bool is_bound_tool_step = script.captured.tool_reason && !read_source_comments(script.text).empty();
   const auto matches = is_bound_tool_step ? matches_shapes : matches_digest;
-  // Released versions captured no guards.
+  // A file that was captured before 0.5.0 has no guards.
   return matches(migration, script.captured.digest) || matches(with_rails_guards(migration), script.captured.digest);
 }
 

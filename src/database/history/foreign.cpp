@@ -296,7 +296,7 @@ std::string to_text(const KeptTable& kept) { return kept.tool + " " + kept.table
 std::optional<KeptTable> kept_table(std::string_view text) {
   if (text.empty()) return std::nullopt;
   const auto space = text.find(' ');
-  // The first release stored only the table, and supported only this tool.
+  // The stored format before 0.1.0 has only the table, which is always this tool's.
   if (space == std::string_view::npos) return KeptTable{"golang-migrate", std::string(text)};
   return KeptTable{std::string(text.substr(0, space)), std::string(text.substr(space + 1))};
 }

@@ -26,7 +26,7 @@ std::span<const migration::Undo> undos_up_to(const RunInfo& run, const Step& ste
   return std::span(known->undos).first(std::min(checksum->number, checksum->count));
 }
 
-// What the statements are, for AuditEntry::reason. Released versions leave that empty, and do not read it.
+// What the statements are, for AuditEntry::reason. That is empty in the stored format before 0.3.0.
 std::string kinds_of(const migration::Undo& undo) {
   boost::json::array validations;
   for (const auto& [offset, one] : undo.validations)

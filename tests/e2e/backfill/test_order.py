@@ -82,7 +82,7 @@ class FromTheCatalog(test_commands.BackfillTest):
             "ALTER TABLE orders RENAME paid TO settled",
             "INSERT INTO other SELECT euros FROM orders_1",
             "ALTER SEQUENCE ids RESTART",
-            "ALTER TABLE orders ADD language text",  # as released clients decide, whose plans must be equal
+            "ALTER TABLE orders ADD language text",  # as in the plan hash of 0.8.0
         )
         free = ("UPDATE rates SET label = ''", "UPDATE \"Customers\" SET name = ''", "ALTER TABLE orders DROP fax", "DROP TABLE other")
         for statement in held + free:

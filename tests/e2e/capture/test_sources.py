@@ -154,7 +154,7 @@ class Application(AlembicTest):
             project.write(number, "grant", 'op.execute("INSERT INTO grants VALUES (1)")')
             self.assertIn(f"r{number}_grant.sql\n", self.capture(project).out)
 
-        # Earlier versions accepted such a baseline.
+        # A baseline that is already stored stays valid.
         (baseline,) = project.files("*baseline*")
         baseline.write_text(baseline.read_text() + "\n" + orphans.replace("\n1\n", "\n7\n"))
         self.assertIn("nothing to capture", self.capture(project).out)

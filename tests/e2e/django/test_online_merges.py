@@ -29,7 +29,7 @@ class BranchTest(OnlineTest):
         self.steps = self.directory / "0003_wide.steps.sql"
 
     def without_binding(self) -> None:
-        """As an earlier version wrote it."""
+        """As in a stored steps file from before 0.3.0."""
         self.steps.write_text(re.sub(r"-- Tables: .*\n", "", self.steps.read_text()))
         script = f"from syzygy_client.online.steps_file import checksum; print(checksum(open({str(self.steps)!r}).read()))"
         checksum = self.manage("shell", "-v0", "-c", script).strip()

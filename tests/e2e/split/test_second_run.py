@@ -282,7 +282,7 @@ class SecondRun(StepsTest):
         project = self.started(base=PRICES.replace(" REFERENCES prices ON DELETE SET NULL);", ");"))
         (project.root / SOURCE).write_text("-- syzygy:backfill\nDELETE FROM prices WHERE followers = 0;\n")
         self.ends(65, project.run("check"), "the trigger unfollow may change other rows", "no batch changes what a later one")
-        self.deploy(project)  # it is a guess, and 0.6.0 ran such backfills
+        self.deploy(project)  # it is a guess, so a merged backfill still runs
 
     def test_triggers_that_the_statement_cannot_notice_leave_it_in_batches(self):
         for base, statements in ((CARTS, UNNOTICED), (BLOG, BESIDE_ORDINARY_TRIGGERS)):
@@ -310,7 +310,7 @@ class SecondRun(StepsTest):
         (project.root / STEPS).unlink(missing_ok=True)
         (project.root / SOURCE).write_text(f"-- syzygy:backfill\n{COUNTED};\n")
         self.ends(65, project.run("check"), "it also uses nodes through a view or function")
-        self.ends(0, self.deploy(project))  # 0.6.0 ran such backfills
+        self.ends(0, self.deploy(project))  # a merged backfill still runs
 
     def test_a_trigger_for_other_columns_does_not_prevent_a_second_run(self):
         project = self.started(base=NODES + trigger("AFTER UPDATE OF parent", "nodes", UNCOUNT.format("nodes")))
