@@ -194,6 +194,7 @@ class DirectRun {
   Ended apply(const applier::BreakGlass& claim, const applier::BreakGlassStarted& started) {
     const auto plan = planner_(started.snapshot);
     if (!plan) return direct_end(plan.error());
+    if (const auto refused = refuses_tool_run(migrations_, *plan, started.snapshot)) return direct_end(*refused);
     if (auto refused = refusal(*plan, started.snapshot)) return std::move(*refused);
     if (const std::string why = why_all_stages(config_, *plan); !why.empty()) context_.reporter.info(why);
     history::RunInfo info;

@@ -22,6 +22,7 @@
 #include "workflow/run/row_counts.h"
 #include "workflow/run/run_end.h"
 #include "workflow/run/step_gate.h"
+#include "workflow/run/tool_history.h"
 #include "workflow/tenants/fleet.h"
 #include "workflow/tenants/fleet_target.h"
 #include "workflow/text/backfill_report.h"
@@ -200,6 +201,10 @@ Claimed NativeRunner::confirm(const happening::Elected& elected, const Plan& pla
   if (!current) {
     return declined_claim("could not recompute the plan: " + current.error().message,
                           CodedMessage{"PLAN_FAILED", {{"reason", current.error().reason}}});
+  }
+  if (const auto refusal = refuses_tool_run(migrations_, *current, claim.snapshot)) {
+    disqualification_ = refusal;
+    return declined_claim(*refusal);
   }
   if (auto watched = veto_.watch(current->steps, claim.snapshot, migrations_.directory()); !watched)
     return declined_claim(watched.error());

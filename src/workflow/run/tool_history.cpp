@@ -136,6 +136,12 @@ void warn_of_hidden_columns(const Context& context, Migrations& migrations, cons
                         capture::kColumnListFile + " lists it");
 }
 
+std::optional<Error> refuses_tool_run(Migrations& migrations, const migration::MigrationPlan& plan,
+                                      const history::Snapshot& claimed) {
+  if (plan.steps.empty() || claimed.captured) return std::nullopt;  // each step checks a captured table itself
+  return applier::refuses_unadopted(claimed, migrations.known(), migrations.options().command_flags);
+}
+
 void update_tool_history(const Context& context, Migrations& migrations, Ended& ended) {
   if (ended.exit_code != kExitOk) return;
   migrations.update_history(actor_of(context.config), ended.by_this_process);

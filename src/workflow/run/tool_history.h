@@ -1,12 +1,18 @@
 // tool_history.h - what commands do about the application's own migration tool, which may run at its start-up.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "workflow/outcome.h"
 #include "workflow/pending/migrations.h"
 
 namespace syzygy::workflow {
+
+// For the snapshot of a claim, and the plan made from it. The tool may have run since the first read, and the plan
+// would then repeat its migrations.
+std::optional<Error> refuses_tool_run(Migrations& migrations, const migration::MigrationPlan& plan,
+                                      const history::Snapshot& claimed);
 
 // After a successful run, calls Migrations::update_history(). Then records the deferred steps ahead, or removes the
 // records of reverted ones. If that fails, so does the run, because its release must not be deployed.

@@ -8,6 +8,7 @@ import re
 import subprocess
 from typing import List
 
+from ..support.processes import BOUND, wait_until
 from ..support.site import CliTest, Ended, Site, syzygy
 from ..support.tools import tools
 
@@ -373,6 +374,28 @@ class Together(CliTest):
             file.write("migrates_at_startup = true\n")
         self.migrated(site, "--pre-deploy", "--config", site.path("syzygy.toml"))
         self.assertEqual(tool.pending(), [])
+
+    def test_a_migration_that_goose_applies_before_the_claim_is_not_repeated(self) -> None:
+        break_glass = ("--break-glass", "--ignore-gate", "--reason", "outage")
+        for flags, has_read in (((), "elected"), (break_glass, "applying without the daemon")):
+            with self.subTest(has_read):
+                site = self.site(True)
+                tool = Goose(site)
+                tool.write(1, "CREATE TABLE t1 (x int);", "DROP TABLE t1")
+                self.migrated(site)
+                tool.write(2, "INSERT INTO t1 VALUES (1);", "DELETE FROM t1")
+                with self.postgres.connect(site.database.rsplit("/", 1)[1]) as connection:
+                    connection.execute("BEGIN")
+                    connection.execute("SELECT FROM syzygy.fence FOR UPDATE")
+                    run = site.start(*site.migrate("eu-west", *flags, quorum=1), name="late")
+                    wait_until("it has read the history", lambda: has_read in run.output() or not run.running())
+                    tool.up()
+                    connection.execute("ROLLBACK")
+                    code = run.wait(BOUND)
+                    self.assertEqual((code, connection.execute("SELECT x FROM t1").fetchall()), (65, [(1,)]), run.output())
+                self.assertIn("syzygy history adopt", run.output())
+                self.adopt(site)
+                self.assertIn("nothing to do", self.migrated(site))
 
     def test_terns_row_stays_before_a_gap(self) -> None:
         site, tool = self.gap(Tern)
