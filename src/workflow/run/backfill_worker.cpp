@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "client/cpp/client.h"
 #include "db/pacing.h"
-#include "workflow/run/dropped_data.h"
+#include "migration/source/source.h"
 #include "workflow/run/row_counts.h"
 #include "workflow/text/backfill_report.h"
 #include "workflow/text/progress.h"
@@ -29,7 +29,10 @@ class WorkerLoop {
     work_.incarnation = random_incarnation();
     work_.who = config_.party.empty() ? actor_of(config_) : config_.party + " (" + actor_of(config_) + ")";
     work_.directory = std::move(directory);
-    if (!config_.keep_changed.empty()) work_.keep_changed = change_options(config_).mode;
+    // Whatever this process's keep_dropped is, the backfill has the retention that it was queued with.
+    if (config_.keep_changed == "off") work_.keep_changed = db::KeepChanged::kOff;
+    if (config_.keep_changed == "try") work_.keep_changed = db::KeepChanged::kTry;
+    if (config_.keep_changed == "require") work_.keep_changed = db::KeepChanged::kRequire;
     if (config_.keep_dropped_limit_given) work_.copy_bytes_max = config_.keep_dropped_limit;
     const db::Deadline deadline(args_.time_max.count() > 0 ? args_.time_max : Duration::max());
     for (;;) {

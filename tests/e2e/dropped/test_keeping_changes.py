@@ -263,6 +263,12 @@ class Backfills(ChangesTest):
         self.assertEqual(self.cells(2), CENTS)
         self.assert_closed()
 
+    def test_a_worker_that_requires_a_copy_keeps_one_whatever_its_keep_dropped(self):
+        self.migrate(ORDERS)
+        self.migrate("-- syzygy:backfill background\n" + NEGATE)
+        self.ends(0, self.run_cli("backfill", "run", "--keep-changed", "require", "--keep-dropped", "0"), "kept 600 changed rows")
+        self.assertEqual(self.cells(2), CENTS)
+
     def test_a_backfill_continues_after_its_log_and_trigger_are_removed(self):
         self.migrate(ORDERS + "CREATE TABLE brake AS SELECT 1 AS id;")
         pause = "SELECT EXISTS (SELECT FROM brake, orders WHERE cents < 0)"
