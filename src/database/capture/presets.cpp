@@ -61,9 +61,7 @@ bool runs_beside_settings(const std::filesystem::path& root, const std::filesyst
          !first_existing(root / settings.parent_path(), {location + "/env.py"}).empty();
 }
 
-std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
-  std::string settings = first_existing(root, {"alembic.ini", "migrations/alembic.ini", "alembic/alembic.ini"});
-  if (settings.empty()) settings = nearest_file(root, "alembic.ini");
+std::optional<Preset> alembic_preset_with(const std::filesystem::path& root, const std::string& settings) {
   if (settings.empty()) return std::nullopt;
   const std::filesystem::path directory = std::filesystem::path(settings).parent_path();
   // Flask-Migrate's env.py works only inside the application, whose directory has the folder with both files.
@@ -82,6 +80,11 @@ std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
                  .run = alembic + " upgrade heads",
                  .run_to = alembic + " upgrade {id}",
                  .history = {"", "alembic_version", "version_num"}}};
+}
+
+std::optional<Preset> alembic_preset(const std::filesystem::path& root) {
+  return alembic_preset_with(root,
+                             first_existing(root, {"alembic.ini", "migrations/alembic.ini", "alembic/alembic.ini"}));
 }
 
 // DATABASE_URL replaces only the primary database, and the plain tasks would migrate the others too. Rails defines
@@ -153,7 +156,8 @@ std::optional<Preset> detect_preset(const std::filesystem::path& root) {
   for (const auto detect : {alembic_preset, rails_preset, knex_preset, typeorm_preset}) {
     if (auto preset = detect(root)) return preset;
   }
-  return std::nullopt;
+  // Last, because in a project of another tool it belongs to another service.
+  return alembic_preset_with(root, nearest_file(root, "alembic.ini"));
 }
 
 std::string evidence_of_alembic(const std::filesystem::path& root) {

@@ -181,6 +181,12 @@ class Application(AlembicTest):
         (project.root / "syzygy.toml").unlink()
         self.ends(0, project.syzygy("init"), "the project uses Alembic")  # although it has a directory of SQL files now
 
+    def test_init_prefers_the_projects_own_tool_to_nested_settings_of_alembic(self) -> None:
+        project = Alembic(Path(self.site().path("project")))
+        project.put("knexfile.js", "")
+        project.put("services/scoring/alembic.ini", "")
+        self.ends(0, project.syzygy("init"), "records Knex's migrations")
+
     def test_check_does_not_vouch_for_the_migrations_of_a_package(self) -> None:
         project = self.project(Alembic, "accounts")
         self.capture(project)
