@@ -115,6 +115,10 @@ std::string resolve_deployment(const Flags& flags, Settings& s, Arguments& argum
   }
   if (std::holds_alternative<DroppedArgs>(arguments))
     s.application_given = flags.origin("--application") != Origin::kDefault;
+  if (const auto* presence = std::get_if<PresenceArgs>(&arguments);
+      presence != nullptr && presence->store_lost && flags.origin("--target") == Origin::kCommandLine) {
+    return "--store-lost applies to every target; omit it to resume only --target";
+  }
   auto* const args = std::get_if<MigrateArgs>(&arguments);
   if (args == nullptr && !std::holds_alternative<ExecArgs>(arguments)) return {};
   s.vote_for_given = flags.origin("--vote-for") != Origin::kDefault;

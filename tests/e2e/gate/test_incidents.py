@@ -101,6 +101,7 @@ class Incidents(unittest.TestCase):
         self.assertIn("The pause began when the daemon's store was lost or restored", vote())
         self.assertIn("Action required", self.cli("status"))
         self.cli("presence", "gate", "--pause", "--store-lost", "--reason", "checked", code=2)
+        self.cli("presence", "gate", "--resume", "--store-lost", "--target", "another", "--reason", "checked", code=2)
         self.assertIn("resumed 1 target", self.cli("presence", "gate", "--resume", "--store-lost", "--reason", "checked"))
         wait_until("the drop runs", lambda: "is pending (0002)" not in vote())
         self.assertIn("paused: ", self.cli("presence", "--target", "another"))
