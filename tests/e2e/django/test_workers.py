@@ -88,6 +88,13 @@ class WorkerTest(DeveloperCase):
         self.site.waits(worker, f"child: {signal.SIGTERM.value}")
         self.stop(worker, -signal.SIGTERM)
 
+    def test_sigterm_for_a_child_that_is_still_starting_does_not_end_the_worker(self):
+        early = "os.register_at_fork(after_in_child=lambda: signal.raise_signal(signal.SIGTERM))"  # runs before the package's hook
+        child = "status = os.waitpid(os.fork() or os._exit(0), 0)[1]; time.sleep(1.5); print('child:', status)"  # outlasts HANDLER_SECONDS
+        worker = self.work(f"{child}; {FOR_EVER}", attribute=early)
+        self.site.waits(worker, f"child: {signal.SIGTERM.value}")
+        self.stop(worker, -signal.SIGTERM)
+
     def never_reports(self, process):
         self.assertEqual(process.wait(), 0, process.output())
         self.assertEqual(list(self.root.glob("syzygy-*")), [])  # a report begins by creating a file

@@ -22,13 +22,21 @@ class _Termination:
         self._last_words = last_words
         self._ending = threading.RLock()  # never released, because the process ends
         self._reader, self._writer = socket.socketpair()
+        self._forking = threading.local()
 
     def install(self) -> None:
         self._writer.setblocking(False)
         signal.signal(signal.SIGTERM, self._hear)
         _replace_wakeup(-1, self._writer.fileno())
-        os.register_at_fork(after_in_child=self._uninstall)
+        os.register_at_fork(before=self._block, after_in_parent=self._unblock, after_in_child=self._uninstall)
         threading.Thread(target=self._watch, name="syzygy termination", daemon=True).start()
+
+    def _block(self) -> None:
+        """Until the child has removed the wakeup descriptor, its SIGTERM would reach the parent's thread."""
+        self._forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+
+    def _unblock(self) -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, self._forking.mask)
 
     def _uninstall(self) -> None:
         if self._is_handler():
@@ -36,6 +44,7 @@ class _Termination:
         _replace_wakeup(self._writer.fileno(), -1)
         self._writer.close()
         self._reader.close()
+        self._unblock()
 
     def _is_handler(self) -> bool:
         return signal.getsignal(signal.SIGTERM) == self._hear
