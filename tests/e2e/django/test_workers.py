@@ -82,6 +82,11 @@ class WorkerTest(DeveloperCase):
         self.site.waits(worker, "handles")
         self.stop(worker, 7)
 
+    def test_a_handler_that_restores_the_previous_one_can_finish_its_job(self):
+        handler = "previous = signal.signal(signal.SIGTERM, lambda *_: signal.signal(signal.SIGTERM, previous))"
+        busy = "any(iter(lambda: signal.getsignal(signal.SIGTERM) == previous, None))"  # so the handler runs before any other thread
+        self.stop(self.work(f"{handler}; {busy}; time.sleep(1.5)", delay=1), 0)
+
     def test_the_child_of_a_worker_keeps_the_default_for_sigterm(self):
         child = "child = os.fork() or signal.raise_signal(signal.SIGTERM); print('child:', os.waitpid(child, 0)[1])"
         worker = self.work(f"{child}; {FOR_EVER}")

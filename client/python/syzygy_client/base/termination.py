@@ -8,6 +8,7 @@ import time
 from typing import Any, Callable
 
 HANDLER_SECONDS = 0.5  # how long the main thread has to run the handler, which a C driver delays until its statement ends
+POLL_SECONDS = 0.1  # between two looks for another handler
 
 
 def before_termination(last_words: Callable[[], None]) -> None:
@@ -59,8 +60,14 @@ class _Termination:
         os._exit(128 + signal.SIGTERM)  # PID 1 ignores the signal
 
     def _watch(self) -> None:
-        """Ends the process if the main thread does not."""
-        while signals := self._reader.recv(64):
+        """Ends the process if the main thread does not. It returns once it sees another handler: that one may restore ours when it
+        gets the signal, which would then seem to be ours."""
+        self._reader.settimeout(POLL_SECONDS)
+        while self._is_handler():
+            try:
+                signals = self._reader.recv(64)
+            except socket.timeout:
+                continue
             if signal.SIGTERM in signals and self._is_handler():
                 time.sleep(HANDLER_SECONDS)
                 self._ending.acquire()
