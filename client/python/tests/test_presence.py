@@ -99,6 +99,22 @@ class PresenceTest(unittest.TestCase):
         )
         self.assertEqual((last.body["instance"], last.body["ended"]), (first.body["instance"], True))
 
+    @unittest.skipIf(os.name == "nt", "each process is an instance of its own there")
+    @mock.patch.object(presence, "SHOW_SECONDS", (0.01, 0.02))
+    def test_a_process_shows_the_release_until_it_is_accepted_also_if_another_takes_over(self) -> None:
+        is_up, fallback = threading.Event(), mock.Mock(spec=presence.Fallback)
+        server = ScriptedServer(lambda asked: self.reply(asked) if is_up.is_set() else Reply(503, {}))
+        self.addCleanup(server.close)
+        fallback.is_shown.side_effect = lambda: fallback.show.called
+        holder = Presence(load_rounds({**self.options, "url": server.url}, {}), fallback=lambda _: fallback)
+        with mock.patch.object(Place, "others_tell_for", lambda _: 60.0 if fallback.show.called else 0.0):
+            holder.start()
+            self.addCleanup(holder.leave)
+            until(lambda: fallback.show.call_count > 2 or fallback.hide.called)
+            fallback.hide.assert_not_called()
+            is_up.set()
+            until(lambda: fallback.hide.called)
+
     def test_the_last_one_tells_the_end_also_where_another_one_told_all_before(self) -> None:
         self.answer["renewAfter"] = "60s"
         first = self.begin()

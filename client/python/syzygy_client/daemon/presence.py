@@ -4,7 +4,7 @@ All processes of one release on one machine or in one container count as one ins
 that each keeps locked, so the kernel knows which are alive, however a process ends. One process reports at a time, and the last one to exit reports
 the shutdown. If it cannot, the next instance to start in the same place does.
 
-Until a daemon accepts the instance, the reporting process shows the release in the database instead.
+Until a daemon accepts the instance, the reporting process shows the release in the database instead, and keeps reporting while it does.
 
 Reports are sent by a background thread. A failure is logged once and never reaches the application. This module does not import Django;
 :mod:`..serving` starts it.
@@ -180,6 +180,9 @@ class Fallback(Protocol):
     def show(self) -> bool:
         """Returns whether to call it again."""
 
+    def is_shown(self) -> bool:
+        """By this process."""
+
     def hide(self) -> None: ...
 
     def forked(self) -> None: ...
@@ -290,13 +293,13 @@ class Presence:
         if not self._instance:
             self._enter()
         place = self._place
-        if place is not None and not place.gone:
+        # Another process takes over during a slow report, and could show the release only after its own.
+        is_shown = self._fallback is not None and self._fallback.is_shown()
+        if place is not None and not (place.gone or is_shown):
             left = place.others_tell_for()
             if left > 0:
                 if self._daemon is not None:
                     self._daemon.close()
-                if self._fallback is not None:
-                    self._fallback.hide()
                 return left + random.uniform(0.0, PAUSE_SECONDS[0])
         if place is not None:
             place.promise(ASK_SECONDS * len(self._targets))

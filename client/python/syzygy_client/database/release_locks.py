@@ -49,6 +49,9 @@ class ReleaseLocks:
                 self._busy.release()
         return bool(self._locks)
 
+    def is_shown(self) -> bool:
+        return any(lock.is_connected for lock in self._locks)
+
     def hide(self) -> None:
         for lock in self._locks:
             lock.release()
@@ -65,6 +68,10 @@ class _ReleaseLock:
         self._label = [rounds.target(alias, DEFAULT_DB_ALIAS), rounds.link.party, rounds.release]
         self._connection: Any = None  # of the driver; open only while it holds the lock
         self._has_warned = False
+
+    @property
+    def is_connected(self) -> bool:
+        return self._connection is not None
 
     def hold(self) -> bool:
         """Returns False if no later call can succeed."""
