@@ -175,6 +175,11 @@ class PostMigrateTest(PipelineCase):
         self.manage("migrate", SHOP_PORT=self.pooler(default_pool_size="1"))
         self.assertEqual(self.notes(), ["began", "ended"])
 
+    def test_also_if_the_pooler_keeps_that_session_for_the_first_connection(self):
+        self.site.release()
+        self.manage("migrate", SHOP_PORT=self.pooler(default_pool_size="1", pool_mode="session", query_wait_timeout="0"))
+        self.assertEqual(self.notes(), ["began", "ended"])
+
     def test_a_frozen_process_loses_its_turn(self):
         short_lease = "\nfrom syzygy_client.database import backends\nbackends.LEASE_SECONDS = 2"
         self.site.write("shop/models.py", HANDLER + short_lease)

@@ -4,9 +4,10 @@ The lock belongs to a transaction in a second session. It therefore works throug
 expect it, outside a transaction. The server ends the session of a frozen process. If the lock cannot be had, the handlers run without it.
 """
 
+import socket
 import threading
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Any, Iterator
+from typing import Any, Callable, Iterator
 
 from ..base.patching import replaced
 from .applier_wait import Wait
@@ -34,15 +35,18 @@ def taking_turns(db: Postgres, wait: Wait) -> Iterator[None]:
             while not lock.try_to_take():
                 wait.pause()
             if is_pooled:
-                _release_if_pool_is_exhausted(db, lock)
+                with _if_pool_is_exhausted(lock.close):  # the lock may have the only session
+                    db.raw("select 1")
         yield
 
 
-def _release_if_pool_is_exhausted(db: Postgres, lock: "_Lock") -> None:
-    timer = threading.Timer(POOL_SECONDS, lock.close)
+@contextmanager
+def _if_pool_is_exhausted(give_up: Callable[[], None]) -> Iterator[None]:
+    """Encloses a statement that needs no time. Another thread calls `give_up`."""
+    timer = threading.Timer(POOL_SECONDS, give_up)
     timer.start()
     try:
-        db.raw("select 1")
+        yield
     finally:
         timer.cancel()
 
@@ -57,7 +61,9 @@ class _Lock:
 
     def try_to_take(self) -> bool:
         isolation = "set transaction isolation level read committed"  # a lasting snapshot would stop a handler's concurrent index
-        if not self._execute(f"{isolation}; select pg_catalog.pg_try_advisory_xact_lock({self._key}), {self._db.idle_limit()}")[0]:
+        with _if_pool_is_exhausted(self._disconnect):  # in session mode, Django's connection may have the only session
+            row = self._execute(f"{isolation}; select pg_catalog.pg_try_advisory_xact_lock({self._key}), {self._db.idle_limit()}")
+        if not row[0]:
             self._session.rollback()
             return False
         threading.Thread(target=self._beat, name="syzygy post_migrate lock", daemon=True).start()
@@ -69,6 +75,12 @@ class _Lock:
             with suppress(self._db.connection.Database.Error):
                 self._session.rollback()  # a pooler would discard a session that is left in a transaction
             self._session.close()
+
+    def _disconnect(self) -> None:
+        """Fails the statement that waits. A cancel request would need a session of the server."""
+        with suppress(OSError, self._db.connection.Database.Error):
+            with socket.fromfd(self._session.fileno(), socket.AF_INET, socket.SOCK_STREAM) as duplicate:
+                duplicate.shutdown(socket.SHUT_RDWR)
 
     def _beat(self) -> None:
         with suppress(self._db.connection.Database.Error):
