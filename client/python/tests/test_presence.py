@@ -115,6 +115,16 @@ class PresenceTest(unittest.TestCase):
             is_up.set()
             until(lambda: fallback.hide.called)
 
+    @mock.patch.object(presence, "PAUSE_SECONDS", (0.01, 0.02))
+    def test_silent_addresses_share_the_timeout_while_the_release_is_shown(self) -> None:
+        options = {**self.options, "url": ",".join([self.server.url] * 2)}
+        holder = Presence(load_rounds(options, {}), fallback=lambda _: mock.Mock(spec=presence.Fallback))
+        with mock.patch.object(presence.Daemon, "ask", side_effect=presence.Trouble("timed out")) as ask:
+            holder.start()
+            until(lambda: ask.call_count > 1)
+            holder.leave()
+        self.assertEqual([call.kwargs["patience"] for call in ask.call_args_list[:2]], [5.0, 2.5])
+
     def test_the_last_one_tells_the_end_also_where_another_one_told_all_before(self) -> None:
         self.answer["renewAfter"] = "60s"
         first = self.begin()

@@ -40,6 +40,7 @@ log = logging.getLogger("syzygy_client")
 
 ATTEND_SECONDS = 20.0  # between reports, unless the daemon sets the interval
 ASK_SECONDS = 5.0  # the timeout of a report
+ASK_SECONDS_MIN = 2.0  # for each of several addresses, while the release is shown instead
 PAUSE_SECONDS = (1.0, 20.0)  # the first and the longest delay between attempts
 REFUSED_SECONDS = 60.0  # the delay after an error that is not transient
 SHOW_SECONDS = (2.0, 4.0)  # between two attempts to show the release; the appliers allow for that (relay.TAKEOVER_SECONDS)
@@ -316,7 +317,7 @@ class Presence:
     def _report(self) -> float:
         """Returns the seconds until the next report."""
         try:
-            wait = self._attend(ASK_SECONDS)  # no jitter: the daemon aligns reports so that it can batch its writes
+            wait = self._attend(self._patience())  # no jitter: the daemon aligns reports so that it can batch its writes
         except Trouble as trouble:
             since = self._silent_since = self._silent_since or time.monotonic()
             if time.monotonic() - since >= self._rounds.link.connect_timeout:
@@ -335,6 +336,12 @@ class Presence:
             if fallback is not None:
                 fallback.hide()
         return wait
+
+    def _patience(self) -> float:
+        """For each address. The release's lock cannot be taken over during a report, and the appliers wait only briefly for that."""
+        if self._fallback is None or self._silent_since is None:
+            return ASK_SECONDS
+        return max(ASK_SECONDS / len(self._rounds.link.endpoints), ASK_SECONDS_MIN)
 
     def _enter(self) -> None:
         try:
