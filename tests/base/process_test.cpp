@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 #include <signal.h>
 
+#include <thread>
+
 namespace syzygy {
 namespace {
 
@@ -18,6 +20,13 @@ TEST(Process, ReturnsAllOutputAndTheExitStatus) {
   EXPECT_EQ(output.end, End::kExited);
   EXPECT_EQ(output.code, 3);
   EXPECT_EQ(output.text.size(), 1'000'000U);
+}
+
+TEST(Process, KeepsItsExitStatusBesideASupervisor) {
+  const std::jthread supervisor([](const std::stop_token& stop) {
+    for (int status = 0; !stop.stop_requested(); std::this_thread::yield()) EXPECT_LE(reap_any_child(status), 0);
+  });
+  for (int run = 0; run < 50; ++run) ASSERT_EQ(shell_output("exit 3").code, 3);
 }
 
 TEST(Process, ArgumentsAreNotInterpreted) {

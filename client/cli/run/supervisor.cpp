@@ -13,6 +13,7 @@
 #include <fstream>
 #include <system_error>
 
+#include "base/process.h"
 #include "workflow/exit_codes.h"
 #include "workflow/run/child.h"
 
@@ -159,7 +160,7 @@ void Supervisor::forward(int signal, bool from_terminal) {
 bool Supervisor::reap() {
   int status = 0;
   pid_t pid = 0;
-  while ((pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+  while ((pid = reap_any_child(status)) > 0) {
     if (WIFSTOPPED(status)) {
       if (pid == command_) job_.command_stopped(WSTOPSIG(status));
       continue;

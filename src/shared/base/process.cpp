@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <chrono>
 #include <map>
+#include <mutex>
 #include <string_view>
 
 #include "base/owned_fd.h"
@@ -113,6 +114,45 @@ bool read_available(int input, std::size_t bytes_max, std::string& text) {
   return true;
 }
 
+// The children of capture_output(), each with its status if reap_any_child() has collected that.
+struct CapturedChildren {
+  std::mutex mutex;
+  std::map<pid_t, std::optional<int>> statuses;
+};
+
+CapturedChildren& captured_children() {
+  static CapturedChildren children;
+  return children;
+}
+
+std::expected<int, std::error_code> start_captured(const std::vector<std::string>& command,
+                                                   const ProcessOptions& options, int output) {
+  auto& [mutex, statuses] = captured_children();
+  const std::lock_guard lock(mutex);  // the child may end before it is listed
+  const auto pid = start_process(command, options, output);
+  if (pid) statuses[*pid] = std::nullopt;
+  return pid;
+}
+
+// As waitpid() with WNOHANG. The child is forgotten once it has ended.
+pid_t poll_captured(pid_t pid, int& status) {
+  auto& [mutex, statuses] = captured_children();
+  const std::lock_guard lock(mutex);
+  const std::optional<int> collected = statuses.at(pid);
+  if (collected) status = *collected;
+  const pid_t ended = collected ? pid : ::waitpid(pid, &status, WNOHANG);
+  if (ended != 0) statuses.erase(pid);
+  return ended;
+}
+
+void kill_captured(pid_t pid, ProcessIsolation isolation) {
+  auto& [mutex, statuses] = captured_children();
+  const std::lock_guard lock(mutex);
+  if (statuses.extract(pid).mapped()) return;  // it has ended meanwhile, and its ID may be in use again
+  ::kill(isolation == ProcessIsolation::kNone ? pid : -pid, SIGKILL);
+  reap(pid);
+}
+
 // The child is still running if the result is kTimedOut or kStopped, and may be if it is kTooLong: see `reaped`.
 struct Collected {
   CapturedOutput output;
@@ -127,7 +167,7 @@ std::expected<Collected, std::error_code> collect(pid_t pid, int input, const Ca
   std::array<pollfd, 2> watched{{{input, POLLIN, 0}, {exited.get(), POLLIN, 0}}};
   for (std::string text;; ::poll(watched.data(), watched.size(), kLimitCheckEveryMs)) {
     int status = 0;
-    const pid_t ended = ::waitpid(pid, &status, WNOHANG);
+    const pid_t ended = poll_captured(pid, status);
     if (ended < 0) return system_failure(errno);
     if (!read_available(input, limits.bytes, text)) watched[0].fd = -1;
     const auto result = [&](End end, int code = 0) { return Collected{{end, code, std::move(text)}, ended != 0}; };
@@ -183,15 +223,23 @@ std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<
   const OwnedFd reader(ends[0]);
   OwnedFd writer(ends[1]);
   ::fcntl(reader.get(), F_SETFL, O_NONBLOCK);
-  const auto pid = SYZYGY_TRY(start_process(command, options, writer.get()));
+  const auto pid = SYZYGY_TRY(start_captured(command, options, writer.get()));
   writer.close();
 
   auto collected = SYZYGY_TRY(collect(pid, reader.get(), limits));
-  if (!collected.reaped) {
-    ::kill(options.isolation == ProcessIsolation::kNone ? pid : -pid, SIGKILL);
-    reap(pid);
-  }
+  if (!collected.reaped) kill_captured(pid, options.isolation);
   return std::move(collected.output);
+}
+
+int reap_any_child(int& status) {
+  auto& [mutex, statuses] = captured_children();
+  const std::lock_guard lock(mutex);
+  for (;;) {
+    const pid_t pid = ::waitpid(-1, &status, WNOHANG | WUNTRACED);
+    const auto captured = statuses.find(pid);
+    if (captured == statuses.end()) return pid;
+    if (!WIFSTOPPED(status)) captured->second = status;
+  }
 }
 
 std::string host_name() {

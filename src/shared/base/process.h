@@ -70,6 +70,9 @@ std::expected<CapturedOutput, std::error_code> capture_output(const std::vector<
                                                               const ProcessOptions& options,
                                                               const CaptureLimits& limits = {});
 
+// As waitpid(-1, &status, WNOHANG | WUNTRACED), but leaves to capture_output() the status of each of its children.
+int reap_any_child(int& status);
+
 std::string host_name();  // empty if it cannot be read
 
 }  // namespace syzygy
