@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/name.h"
 
 namespace syzygy::api {
@@ -382,9 +383,8 @@ Checked barrier_quorum(std::uint32_t value, const barrier::Settings& settings) {
 namespace {
 
 std::string clean(std::string_view text, std::size_t bytes_max, bool keeps_lines) {
-  static constexpr char kDigits[] = "0123456789abcdef";
   std::string out;
-  const auto escape = [&](unsigned char byte) { out.append({'\\', 'x', kDigits[byte >> 4], kDigits[byte & 15]}); };
+  const auto escape = [&](char byte) { out += "\\x" + in_hex({&byte, 1}); };
   std::size_t may_end_at = 0;  // whole characters up to here leave room for the dots
   for (std::size_t i = 0; i < text.size() && out.size() <= bytes_max;) {
     const auto byte = static_cast<unsigned char>(text[i]);
@@ -398,9 +398,9 @@ std::string clean(std::string_view text, std::size_t bytes_max, bool keeps_lines
       // Dropped: it is part of a line break, or invisible.
     } else if (point.size() < size || !is_utf8(point)) {
       size = 1;
-      escape(byte);
+      escape(text[i]);
     } else if (!check_name("text", "x" + std::string(point) + "x")) {  // C0, DEL, C1, U+2028, U+2029
-      for (const char c : point) escape(static_cast<unsigned char>(c));
+      for (const char c : point) escape(c);
     } else {
       out += point;
     }
