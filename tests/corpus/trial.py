@@ -17,8 +17,6 @@ from .program import REFUSED, Fault, Program
 from .projects import GitError, Project, read_files
 from .releases import Outcome, Release, Shipment
 
-# init writes them, and a released program may refuse them.
-UNRELEASED_SETTINGS = ("steps_files =", "steps_format =", "keep_dropped =", "keep_changed =")
 SHOWN_STEPS = 10
 SHOWN_FAULTS = 8  # of one release
 
@@ -143,10 +141,7 @@ class Trial:
         if [step["file"] for step in plan["steps"]] != [f"{self.checkout.directory}/{one.path}" for one in self.migrations]:
             raise Fault(f"syzygy plan has other files, or another order, than {self.project.format}")
         if self.options.released:
-            config = self.checkout.root / "released.toml"
-            lines = (self.checkout.root / "syzygy.toml").read_text().splitlines(keepends=True)
-            config.write_text("".join(line for line in lines if not line.startswith(UNRELEASED_SETTINGS)))
-            released = Program(self.options.released, self.checkout.root).run(*command, "--config", config.name, codes=(0, REFUSED))
+            released = Program(self.options.released, self.checkout.root).run(*command, codes=(0, REFUSED))
             if released.code == REFUSED:
                 self.report.notes.append("the released program refuses this directory, so the plans are not compared")
             elif differences := plan_differences(released.json(), plan):
