@@ -35,12 +35,12 @@ Record archived_after_200_migrations() {
   return record;
 }
 
-TEST(Archive, ARecordShrinksToATwentiethAndOnlyOnce) {
+TEST(Archive, ARecordShrinksToAnEighthAndOnlyOnce) {
   const Record record = archived_after_200_migrations();
   const Record shrunk = shrink_archived(record).value();
-  EXPECT_LT(encode(shrunk).size() * 20, encode(record).size());
+  EXPECT_LT(encode(shrunk).size() * 8, encode(record).size());
   EXPECT_EQ(shrunk.past.value().plan.steps.back(), record.past.value().plan.steps.back());
-  EXPECT_FALSE(shrunk.history.all);
+  EXPECT_TRUE(shrunk.history == record.history);
   EXPECT_FALSE(shrink_archived(shrunk));
 }
 

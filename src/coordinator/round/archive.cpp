@@ -8,7 +8,7 @@
 namespace syzygy::round {
 namespace {
 
-constexpr std::size_t kArchivedStepsMax = 8;  // the newest of the history, and of the last plan
+constexpr std::size_t kArchivedStepsMax = 8;  // the newest of the last plan
 
 bool has_vote_for_pending_step(const Record& record) {
   const ReleaseCatalog& catalog = *record.catalog;
@@ -20,12 +20,8 @@ bool has_vote_for_pending_step(const Record& record) {
   });
 }
 
-// Returns whether it has removed any.
-template <class Item>
-bool keep_newest_steps(std::vector<Item>& steps) {
-  if (steps.size() <= kArchivedStepsMax) return false;
-  steps.erase(steps.begin(), steps.end() - kArchivedStepsMax);
-  return true;
+void keep_newest_steps(std::vector<Step>& steps) {
+  if (steps.size() > kArchivedStepsMax) steps.erase(steps.begin(), steps.end() - kArchivedStepsMax);
 }
 
 // No client can report which files releases may have deleted, so those entries stay. Numbers are never reused.
@@ -56,7 +52,7 @@ std::optional<Record> shrink_archived(const Record& record) {
   shrunk.annex.reused_names.clear();
   shrunk.annex.deferrals.clear();
   shrunk.annex.summaries.clear();
-  if (keep_newest_steps(shrunk.history.steps)) shrunk.history.all = false;
+  // The applied IDs stay: `wait` and `run` would take a pending migration below a shortened list for applied.
   // Any other outcome refers to a step by its place in the plan.
   if (shrunk.past && shrunk.past->state == State::kSucceeded) keep_newest_steps(shrunk.past->plan.steps);
   std::erase_if(shrunk.step_names, [&](const auto& name) { return !is_in_last_plan(shrunk, name.first.first); });

@@ -400,6 +400,25 @@ class Operators(GateTest):
         self.assertEqual(app.status()["token"], token)
 
 
+class Archive(GateTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.daemon = Daemon("--linger", "1s")  # a target shrinks only after its last round has retired
+        cls.addClassCleanup(cls.daemon.close)
+
+    def test_wait_sees_a_pending_migration_below_many_applied_ones(self):
+        app = self.app
+        app.release("many", "v2", **{f"m00{number}_table": f"CREATE TABLE t{number} (id int);" for number in range(10, 22)})
+        app.release("branch", "many", m0005_colour=ADD_COLOUR)
+        self.exits(0, app.pre_deploy("eu", "many"))
+        wait_until("the rounds retire", lambda: not app.status().get("rounds"))
+        self.exits(0, syzygy("target", "archive", app.target, *app.connection))
+        self.exits(0, app.wait("many"))
+        self.assertIn("0005 is pending", self.exits(81, app.wait("branch", *BRIEFLY)).err)
+        post_deploy = app.run("wait", "--post-deploy", *app.directory("many"), "--dialect", "sqlite", *BRIEFLY)
+        self.assertIn("0002 is pending", self.exits(81, post_deploy).err)
+
+
 class Compatibility(GateTest):
     def test_wait_notices_a_reused_number(self):
         app = self.app
