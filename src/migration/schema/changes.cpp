@@ -5,6 +5,7 @@
 
 #include "migration/schema/builtin_types.h"
 #include "migration/schema/schema.h"
+#include "migration/sql/builtins.h"
 #include "migration/sql/editing/column_substitution.h"
 #include "migration/sql/postgres/conditions.h"
 #include "migration/sql/visit.h"
@@ -106,6 +107,8 @@ void Schema::apply(const std::string& statement, const Analysis& analysis) {
 }
 
 void Schema::note_readers(const Analysis& analysis) {
+  // In the plan hash of 0.8.0, such a call may have created what a later DROP ... IF EXISTS names.
+  if (calls_rare_builtin(analysis)) assume_anything();
   if (analysis.actions.size() != 1) return;
   const ObjectName& view = analysis.actions.front().object;
   if (!analysis.actions.front().is<op::View>()) return;

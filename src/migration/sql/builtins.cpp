@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "migration/sql/analysis.h"
 #include "migration/sql/builtin_functions.h"
 
 namespace syzygy::migration {
@@ -77,6 +78,10 @@ std::optional<Volatility> volatility_of(std::string_view name) {
 bool is_rare_builtin(std::string_view name) {
   return !std::ranges::binary_search(kCommonFunctions, name) &&
          volatility_of(name).value_or(Volatility::kVolatile) != Volatility::kVolatile;
+}
+
+bool calls_rare_builtin(const Analysis& analysis) {
+  return !analysis.rare_builtins.empty() && (analysis.is_block || !analysis.actions.front().is<op::CreateRoutine>());
 }
 
 bool is_reserved_word(std::string_view name) {

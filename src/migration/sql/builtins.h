@@ -11,6 +11,8 @@
 
 namespace syzygy::migration {
 
+struct Analysis;
+
 enum class Volatility : std::uint8_t {
   kImmutable,
   kStable,  // one value within a statement
@@ -23,6 +25,8 @@ std::optional<Volatility> volatility_of(std::string_view name);
 std::span<const std::string_view> functions_of(Volatility volatility);
 // Whether it is stable or immutable, but its call counts as unknown code in the plan hash of 0.8.0.
 bool is_rare_builtin(std::string_view name);
+// Whether the statement calls such a function when it runs, unlike the definition of a routine.
+bool calls_rare_builtin(const Analysis& analysis);
 
 // Whether the word must be quoted to be a table or column name.
 bool is_reserved_word(std::string_view name);

@@ -6,6 +6,7 @@
 #include "migration/source/files.h"
 #include "migration/source/order.h"
 #include "migration/sql/analysis/deduplication.h"
+#include "migration/sql/builtins.h"
 #include "migration/stage/context.h"
 #include "migration/stage/deduplicated_stage.h"
 
@@ -187,10 +188,6 @@ std::optional<StageDecision> fallback_stage(const Migration& migration, const Sc
       "the configuration's fallback" + (fallback->by.empty() ? "" : " of " + fallback->by) +
           (sides.pre.empty() || sides.post.empty() ? ", because the stage cannot be inferred"
                                                    : ", because the statements belong to both stages")};
-}
-
-bool calls_rare_builtin(const Analysis& analysis) {
-  return !analysis.rare_builtins.empty() && (analysis.is_block || !analysis.actions.front().is<op::CreateRoutine>());
 }
 
 // In the plan hash of 0.8.0, a call of such a function is ambiguous, so the configuration may decide the stage.

@@ -85,6 +85,18 @@ class NeedlessQuestions(StepsTest):
         released = "4f23dfb9fc3aa06aae78e117f3bf39b0b25e4108dba05131075bf9051c72a3f9"  # by 0.8.0, which knows only the first stage
         self.ends(0, project.run("plan", "migrations", "--target", "t", "--dialect", "postgresql", "--output", "json"), released)
 
+    def has_hash(self, released, *later, settings=""):
+        """`released` is what 0.8.0 computes."""
+        project = self.project(True)
+        (project.root / "syzygy.toml").write_text('dir = "migrations"\n' + settings)
+        for number, sql in enumerate(("CREATE TABLE t (k text primary key);", *later), 1):
+            (project.root / f"migrations/000{number}_a.sql").write_text(sql + "\n")
+        self.ends(0, project.run("plan", "migrations", "--target", "t", "--dialect", "postgresql", "--output", "json"), released)
+
+    def test_a_newly_known_function_leaves_the_hash_of_later_migrations(self):
+        released = "89323372e8afac1fd264ad3583ded13b4701f885dc991e3f31e578ba24e6babc"
+        self.has_hash(released, "SELECT pg_column_size(1);", "DROP VIEW IF EXISTS v; CREATE VIEW v AS SELECT k FROM t;")
+
     def test_defining_a_function_calls_nothing(self):
         project = self.started(base=BASE)
         sql = """\
