@@ -325,16 +325,17 @@ StageDecision decide_stage(const Migration& migration, const Script& script, con
     return StageReading{script, statements, analyses, read, Sides(read, times)};
   };
   const StageReading alone = reading(classified);
-  if (alone.sides.agree()) {
-    if (std::ranges::none_of(analyses, calls_rare_builtin)) return alone.agreed(alone, StageSource::kStatements);
+  const auto settled = [&](const StageReading& read, StageSource source) -> StageDecision {
+    if (std::ranges::none_of(analyses, calls_rare_builtin)) return read.agreed(alone, source);
     // With that source, the stage is no part of the hash of a plan of both stages.
-    return stage_of_rare_builtins(migration, script, analyses, alone.sides, rules)
-        .value_or(alone.agreed(alone, StageSource::kContext));
-  }
+    return stage_of_rare_builtins(migration, script, analyses, read.sides, rules)
+        .value_or(read.agreed(alone, StageSource::kContext));
+  };
+  if (alone.sides.agree()) return settled(alone, StageSource::kStatements);
   const std::optional<InContext> context = read_in_context(analyses, classified, rules);
   const bool by_setting = context && context->by_setting;
   const StageReading together = context ? reading(context->classified) : alone;
-  if (by_setting && together.sides.agree()) return together.agreed(alone, StageSource::kSetting);
+  if (by_setting && together.sides.agree()) return settled(together, StageSource::kSetting);
   // Lint's fingerprints depend on the statement that the error names, so only a setting may change it.
   const StageReading& reported = by_setting ? together : alone;
   if (auto fallback = fallback_stage(migration, script, reported.sides, rules)) return std::move(*fallback);

@@ -97,6 +97,10 @@ class NeedlessQuestions(StepsTest):
         released = "89323372e8afac1fd264ad3583ded13b4701f885dc991e3f31e578ba24e6babc"
         self.has_hash(released, "SELECT pg_column_size(1);", "DROP VIEW IF EXISTS v; CREATE VIEW v AS SELECT k FROM t;")
 
+    def test_a_newly_known_function_leaves_the_hash_of_a_staged_data_change(self):
+        released = "89c26ab2486bb489f8e0105b8276ebe191261d904d10f90b2d4e039572173e50"
+        self.has_hash(released, "SELECT pg_column_size(1); UPDATE t SET k = 'a';", settings='[stages]\ndata = "post_deploy"\n')
+
     def test_defining_a_function_calls_nothing(self):
         project = self.started(base=BASE)
         sql = """\
