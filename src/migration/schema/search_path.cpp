@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "migration/sql/builtins.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -145,6 +147,7 @@ class OwnCalls {
   explicit OwnCalls(const Schema& before) : before_(before) {}
 
   void add_to(Analysis& analysis) {
+    if (calls_rare_builtin(analysis)) add_namesakes(analysis);  // first, because `made_` points into the actions
     for (const Action& action : analysis.actions) {
       const bool creates = action.is<op::Create>();
       if (creates && action.object.kind == ObjectKind::kFunction) made_.emplace(key_of(action.object), &action);
@@ -161,6 +164,19 @@ class OwnCalls {
   static constexpr int kCallsMax = 256;  // followed per function; beyond that it may change anything
 
   static bool writes_rows(const Action& action) { return action.is<op::Write, op::AsQuery, op::SelectInto>(); }
+
+  // A function of the directory may have the name of a built-in one, such as strip or scale.
+  void add_namesakes(Analysis& analysis) const {
+    for (const ObjectName& name : analysis.names) {
+      const bool is_own = name.kind == ObjectKind::kFunction && (made_.contains(key_of(name)) || before_.exists(name));
+      if (!is_own || std::erase(analysis.rare_builtins, name.name) == 0) continue;
+      if (!analysis.is_block && analysis.actions.front().is<op::Select>()) {
+        analysis.actions.front() = Action(op::Call{}, name);
+      } else {
+        analysis.actions.emplace_back(op::Call{}, name);
+      }
+    }
+  }
 
   bool may_change(const ObjectName& function) {
     if (++looked_ > kCallsMax) return true;

@@ -101,6 +101,10 @@ class NeedlessQuestions(StepsTest):
         released = "89c26ab2486bb489f8e0105b8276ebe191261d904d10f90b2d4e039572173e50"
         self.has_hash(released, "SELECT pg_column_size(1); UPDATE t SET k = 'a';", settings='[stages]\ndata = "post_deploy"\n')
 
+    def test_an_own_function_with_a_builtin_name_has_the_stage_of_its_body(self):
+        released = "a1a0138a304e3d0d575b37000b06858b639bacbffd3251f1d356fa773df618f3"  # the call is post-deploy
+        self.has_hash(released, "CREATE FUNCTION strip() RETURNS void LANGUAGE sql AS 'DROP TABLE t';", "SELECT strip();")
+
     def test_defining_a_function_calls_nothing(self):
         project = self.started(base=BASE)
         sql = """\
