@@ -71,6 +71,14 @@ Result<void> require_steps(const Config& config, std::vector<migration::Objectio
       objections);
 }
 
+// With --pre-deploy, require_verdict() prints these.
+void warn_of_missing_steps(const Context& context, std::vector<migration::Objection> objections) {
+  std::erase_if(objections, [](const migration::Objection& one) {
+    return !is_about_blocking(one) || !one.split_has_recipe || one.stops_migrate;
+  });
+  for (const std::string& text : objection_texts(objections, "")) context.reporter.warn(text);
+}
+
 Result<void> require_verdict(const Context& context, const std::vector<migration::Migration>& directory,
                              std::span<const migration::Objection> objections) {
   std::vector<migration::Objection> refused;
@@ -112,6 +120,7 @@ Result<void> admit_release(const Context& context, const std::vector<migration::
   if (config.pre_deploy) SYZYGY_TRY(require_verdict(context, directory, verdict.objections));
   if (config.pre_deploy && holds_data && options.dialect == migration::Dialect::kPostgres)
     SYZYGY_TRY(require_unused(context, directory, pending, verdict.objections, holds_data));
+  if (!config.pre_deploy) warn_of_missing_steps(context, verdict.objections);
   return needs_steps ? require_steps(config, std::move(verdict.objections)) : Result<void>{};
 }
 

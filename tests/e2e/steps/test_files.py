@@ -188,7 +188,7 @@ class MissingSteps(StepsTest):
             "ALTER TABLE links ADD FOREIGN KEY (slug) REFERENCES posts (slug);\nALTER TABLE posts ADD UNIQUE (slug, title);\n"
         )
         self.ends(65, project.run(*CHECK), f"syzygy split {SOURCE}")
-        self.ends(0, self.deploy(project), "1 applied")
+        self.ends(0, self.deploy(project), "1 applied", "has no steps file")
 
     def test_a_waiver_replaces_them(self):
         project = self.started(coordinated=True)
