@@ -2409,7 +2409,7 @@ components:
           description: "allow excusing a party that has never joined this target; otherwise PARTY_UNKNOWN"
         archive:
           type: boolean
-          description: "An archived target is marked in lists. It keeps its token, outcome and settings, but not its releases. Any join or new instance restores it."
+          description: "An archived target is marked in lists, and keeps its state and token. Any join or new instance restores it."
         unarchive:
           type: boolean
     SetTargetRequest.Pin:

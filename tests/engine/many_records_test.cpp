@@ -92,12 +92,14 @@ TEST_F(ManyRecords, OnesThatWereArchivedWholeShrinkAfterTheStart) {
   round::Record archived;
   archived.archived = true;
   archived.token = Token{7};
-  archived.step_names[{StepId{"1"}, ""}] = "0001_create_orders";
+  archived.past.emplace().state = round::State::kSucceeded;
+  archived.past->outcome.emplace();
+  for (int id = 1; id <= 20; ++id) archived.past->plan.steps.emplace_back().id = StepId{std::to_string(id)};
   put_targets("archived-", 3, archived);
   const auto engine = make_stepped_engine(store, options, clock);
   ASSERT_TRUE(engine->start());
   run_for(*engine, 1s);
-  EXPECT_TRUE(stored("archived-2").step_names.empty());
+  EXPECT_EQ(stored("archived-2").past.value().plan.steps.size(), 8U);
   EXPECT_EQ(stored("archived-2").token, Token{7});
   EXPECT_EQ(engine->stats().committed_records, 3U);
 }

@@ -1,9 +1,7 @@
 // archive.h - what an archived target keeps. Pure.
 //
-// Most of a record describes migrations and releases, and the next join reports those again. Until then the target
-// knows no history, like a new one: the gate stays closed for every release, and none is called compatible. The token,
-// the generation, the last outcome, remembered requests, and the operators' settings and pause stay, because a late or
-// repeated request needs them.
+// It forgets what only describes its last round: the older steps of that plan, and their names. Whatever decides a
+// request stays, so an archived target gives the same answers as any other.
 #pragma once
 
 #include <optional>
@@ -12,8 +10,7 @@
 
 namespace syzygy::round {
 
-// The smaller record. Nullopt if the target is not archived, has nothing to forget, or still needs its migrations for a
-// round that lingers or a vote for a pending step.
+// The smaller record. Nullopt if the target is not archived, has a round that lingers, or has nothing to forget.
 std::optional<Record> shrink_archived(const Record& record);
 
 }  // namespace syzygy::round

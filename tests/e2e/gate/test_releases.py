@@ -418,6 +418,15 @@ class Archive(GateTest):
         post_deploy = app.run("wait", "--post-deploy", *app.directory("many"), "--dialect", "sqlite", *BRIEFLY)
         self.assertIn("0002 is pending", self.exits(81, post_deploy).err)
 
+    def test_a_rollback_past_a_drop_is_still_refused(self):
+        app = self.app
+        app.release("many", "v2", **{f"m00{number}_table": f"CREATE TABLE t{number} (id int);" for number in range(10, 22)})
+        self.exits(0, app.pre_deploy("eu", "many"))
+        self.exits(0, app.vote("eu", "many"))
+        wait_until("the rounds retire", lambda: not app.status().get("rounds"))
+        self.exits(0, syzygy("target", "archive", app.target, *app.connection))
+        self.assertIn("lacks post-deploy migration 0002", self.exits(65, app.wait("v1")).err)
+
 
 class Compatibility(GateTest):
     def test_wait_notices_a_reused_number(self):
