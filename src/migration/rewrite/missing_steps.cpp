@@ -41,16 +41,19 @@ bool can_have_steps(const Migration& migration) {
 // the fixed lists below. A new recipe must not extend them.
 
 bool has_basic_recipe(std::string_view rule) {
-  static constexpr std::array<std::string_view, 11> kRules = {
-      "check-scan",        "create-index",     "drop-index",  "foreign-key-scan", "primary-key-scan", "rewrite-type",
-      "set-not-null-scan", "unbatched-update", "unique-scan", "validate-at-once", "volatile-default"};
+  static constexpr std::array<std::string_view, 12> kRules = {
+      "check-scan",       "create-index",      "drop-index",        "foreign-key-scan",
+      "primary-key-scan", "rewrite-type",      "set-not-null-scan", "unbatched-update",
+      "unique-scan",      "update-everything", "validate-at-once",  "volatile-default"};
   return std::ranges::count(kRules, rule) > 0;
 }
 
 // Whether the action may stand anywhere in the file. The others are what `split` has to reorder, pair or leave out.
 bool is_basic_change(const Action& action) {
-  return action.is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::AddColumn, op::AddConstraint, op::SetNotNull,
-                   op::ValidateConstraint, op::AlterColumnType, op::Insert, op::Update, op::Adjust, op::Set>();
+  return action
+      .is<op::CreateTable, op::CreateIndex, op::CreateEnum, op::CreateView, op::CreateRoutine, op::CreateOther,
+          op::AddColumn, op::AddConstraint, op::SetNotNull, op::DropNotNull, op::SetDefault, op::AddEnumValue,
+          op::ValidateConstraint, op::AlterColumnType, op::Insert, op::Update, op::Adjust, op::Grant, op::Set>();
 }
 
 bool is_final_drop(const Action& action) {
@@ -103,10 +106,11 @@ bool certainly_needs_steps(const Migration& migration, std::string_view rule) {
     if (!analysis.plain_wrapper) actions.insert(actions.end(), analysis.actions.begin(), analysis.actions.end());
   }
   const bool has_fill = std::ranges::any_of(actions, &Action::is<op::Update>);
-  if (!has_basic_recipe(rule) || (has_fill && !(has_single_actions && is_basic_fill(actions)))) return false;
-  if (actions.size() == 1) return !actions.front().is<op::ChangeRows>();
+  if (!has_basic_recipe(rule)) return false;
+  if (has_fill && (migration.up.stage || !has_single_actions || !is_basic_fill(actions))) return false;
+  if (actions.size() == 1) return !actions.front().is<op::Delete>();
   const auto rest = std::ranges::find_if_not(actions, is_basic_change);
-  return !migration.up.stage && std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions) &&
+  return std::all_of(rest, actions.end(), is_final_drop) && !has_key_on_added_column(actions) &&
          !has_key_on_referenced_table(actions);
 }
 

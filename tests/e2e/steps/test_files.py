@@ -169,7 +169,8 @@ class Writing(StepsTest):
 
 class MissingSteps(StepsTest):
     def test_an_image_without_them_is_refused_except_locally_and_on_a_first_deployment(self):
-        for change, flags in ((INDEX, ["--pre-deploy"]), (INDEX, []), (RENAME, [])):
+        marked = "-- syzygy:stage pre_deploy\nGRANT SELECT ON users TO PUBLIC;\n" + INDEX
+        for change, flags in ((INDEX, ["--pre-deploy"]), (INDEX, []), (RENAME, []), (marked, [])):
             with self.subTest(change=change, flags=flags):
                 project = self.started(coordinated=True)
                 (project.root / SOURCE).write_text(change)
