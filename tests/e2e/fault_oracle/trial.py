@@ -22,6 +22,7 @@ FAILED, OUTCOME_UNKNOWN = 80, 84
 _SLACK_SECONDS = 5 * SLOWNESS
 _RUN_SECONDS = 1.5 * BOUND
 _PATIENCE_SECONDS = PAUSE_SECONDS + LEASE_SECONDS + _SLACK_SECONDS  # of the application
+_EXPIRED_COPIES = ", exists \n(select oid from"  # in the query with which a run begins to tidy its copies
 _IDLE_WRITERS = """
 SELECT FROM pg_locks JOIN pg_stat_activity USING (pid)
 WHERE relation = 'accounts'::regclass AND mode <> 'AccessShareLock' AND state = 'idle in transaction'
@@ -90,6 +91,7 @@ class _Trial:
         self._replication_stalled = False
         self._last_answered = 0
         self._finished_on_old_primary = False
+        self._tidied_on_old_primary = False
         self._round_trips_on_old_primary = 0
         self._deployment = Deployment(image, PLANS[case.kind](), case.route, self._observe, case.fault is Fault.FAILOVER)
 
@@ -135,6 +137,7 @@ class _Trial:
         self._last_answered = max(self._last_answered, chunk.round_trip if chunk.ends_reply else 0)
         if self._released.is_set():
             return
+        self._tidied_on_old_primary |= _sends(chunk, _EXPIRED_COPIES)
         if case.fault is Fault.FAILOVER and case.loss is Loss.STEPS and self._begins_loss(chunk):
             self._stall_replication()
         self._request_bytes += len(chunk.data) if chunk.is_request else 0
@@ -273,8 +276,10 @@ class _Trial:
         if code != 0:
             return
         state = self._check_state()
-        # An asynchronous failover may lose a finished plan. The applier cannot know, unless it has talked to the new primary.
-        excused = party == "applier" and self._finished_on_old_primary and self._last_answered <= self._round_trips_on_old_primary
+        # An asynchronous failover may lose a finished plan. The applier cannot know, unless it has talked to the new primary
+        # before its result was final. The tidying of copies comes after that.
+        could_know = self._last_answered > self._round_trips_on_old_primary and not self._tidied_on_old_primary
+        excused = party == "applier" and self._finished_on_old_primary and not could_know
         if not keeps_promise(state, self._deployment.plan) and not excused:
             self._violate("exit 0 was false", f"{party}; {'; '.join(map(str, state))}")
 

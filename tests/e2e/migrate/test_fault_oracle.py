@@ -35,7 +35,7 @@ class FaultOracleTest(unittest.TestCase):
         with closing(Batch(JOBS)) as batch:
             matrix = batch.matrix(SEED, ("queue",), (Route.POOLED,))
             cases = [case for case in matrix if case.fault is Fault.FAILOVER and case.moment is Moment.REQUEST]
-            self.check(list(batch.run(cases[-JOBS:])))
+            self.check(list(batch.run(cases[-2 * JOBS :])))  # the last five or six only tidy the copies
 
     def check_sample(self, kinds: tuple[str, ...], count: int) -> None:
         with closing(Batch(JOBS)) as batch:
