@@ -51,6 +51,8 @@ class Advice:
 
 def advice_of(fix: str, message: Diagnostic, draft: Draft) -> Advice | None:
     """None if only the author can write the change. Raises Unreadable."""
+    if "write ADD COLUMN and UPDATE" in fix:  # its command follows that change
+        return None
     for read in (_command, _prelude, _batches, _marker, _ignore_comment, _setting, _replacement):
         for advice in read(fix, message, draft):
             return advice

@@ -1,5 +1,7 @@
 #include "migration/rules/tool_steps/advice.h"
 
+#include "base/shell.h"
+
 namespace syzygy::migration {
 namespace {
 
@@ -25,8 +27,9 @@ const char* batched_loop_in(Orm orm) {
 
 }  // namespace
 
-Fix way_to_derive_column() {
-  return edit_fix("write ADD COLUMN and UPDATE without a stage marker, and run", "syzygy split --fill follow");
+Fix way_to_derive_column(const std::string& file) {
+  return edit_fix("write ADD COLUMN and UPDATE without a stage marker, and run",
+                  "syzygy split " + (file.empty() ? "" : for_shell(file) + " ") + "--fill follow");
 }
 
 std::vector<Fix> ways_to_copy_or_correct() {

@@ -22,8 +22,8 @@ inline constexpr std::string_view kReplaceProgramWithInsert =
 inline constexpr std::string_view kLaterFillRepairsInserts =
     "If SQL cannot derive the column, repeat post-deploy for all rows; filling NULLs repairs only inserts.";
 
-// The answers to missed-writes. The first has its condition in the rule.
-Fix way_to_derive_column();
+// The answers to missed-writes. The first has its condition in the rule. `file` is empty if split needs none.
+Fix way_to_derive_column(const std::string& file);
 std::vector<Fix> ways_to_copy_or_correct();
 
 Fix way_to_run_program_late();

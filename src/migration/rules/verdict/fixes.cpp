@@ -36,7 +36,8 @@ std::optional<Fix> safe_fix(const Objection& objection, const Migration& migrati
   const bool is_tool_step = migration.up.captured.tool_reason.has_value();
   if (objection.consequence == Consequence::kBlocksTable && loads_rows(migration.up))
     return way_to_separate_loop(orm_of(migration));
-  if (objection.rule == kMissedWrites.id) return way_to_derive_column();
+  if (objection.rule == kMissedWrites.id)
+    return way_to_derive_column(is_tool_step || options.splits_branch ? "" : objection.shown_file());
   if (objection.split_has_recipe) return is_tool_step ? fix_for_tool_step(migration) : fix_by_split(objection, options);
   const bool needs_original = objection.alternative && objection.alternative->kind == Fix::Kind::kSplit &&
                               migration.step == 0 &&
