@@ -261,4 +261,6 @@ def _is_announced(problem: Diagnostic, before: tuple[Diagnostic, ...]) -> bool:
     if not problem.question and (problem.fixes[:1] == ("syzygy split",) or "-- syzygy:backfill\n" in problem.text):
         return True
     notes = "\n".join(note for one in before for note in one.notes)
+    if "migrates_at_startup = false" in problem.text and "migrates_at_startup = false" in notes:
+        return True
     return _problem_of(problem) in map(_problem_of, before) or (problem.question or problem.problem) in notes

@@ -169,7 +169,11 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   for (Fix& fix : further_safe_fixes(objection)) fixes.push_back(std::move(fix));
   if (objection.archive) fixes.push_back(*objection.archive);
-  if (objection.rule == kMissedWrites.id) objection.notes.emplace_back(kLaterFillRepairsInserts);
+  if (objection.rule == kMissedWrites.id) {
+    objection.notes.emplace_back(kLaterFillRepairsInserts);
+    if (migration.up.captured.tool_reason)
+      objection.notes.emplace_back("A post-deploy tool step needs migrates_at_startup = false.");
+  }
   if (!asks) {
     if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
