@@ -16,6 +16,9 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kMarkerQuestionsMax = 3;  // for each stage
+constexpr std::string_view kLaterProgram =
+    "If SQL cannot derive the column, refill all rows post-deploy. Post-deploy programs need "
+    "migrates_at_startup = false.";
 
 Fix fix_for_tool_step(const Migration& migration) {
   if (loads_rows(migration.up)) {
@@ -169,11 +172,8 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   fixes.push_back(with_condition(asks ? ruling.if_no : "", safe));
   for (Fix& fix : further_safe_fixes(objection)) fixes.push_back(std::move(fix));
   if (objection.archive) fixes.push_back(*objection.archive);
-  if (objection.rule == kMissedWrites.id) {
-    objection.notes.emplace_back(kLaterFillRepairsInserts);
-    if (migration.up.captured.tool_reason)
-      objection.notes.emplace_back("A post-deploy tool step needs migrates_at_startup = false.");
-  }
+  if (objection.rule == kMissedWrites.id)
+    objection.notes.emplace_back(migration.up.captured.tool_reason ? kLaterProgram : kLaterFillRepairsInserts);
   if (!asks) {
     if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
