@@ -338,9 +338,9 @@ TEST_F(Backfills, BeginAnewWhereTheTableWasWrittenAnew) {
 TEST_F(Backfills, TellHowFarTheyAre) {
   options_.report_after = Duration{1};
   EXPECT_EQ(runs(fills(migration::Filled::kByTrigger, 1)), "applied");
-  const std::string said = heard_.last(Said::kWaiting);
-  EXPECT_TRUE(said.contains(": filling public.wide: token = gen_random_uuid(); ")) << said;
-  EXPECT_TRUE(said.contains(" % done") && said.contains(" (page ")) << said;
+  // At that interval, the last report may say that the server is slow.
+  for (const char* part : {": filling public.wide: token = gen_random_uuid(); ", " % done", " (page "})
+    EXPECT_TRUE(heard_.has(Said::kWaiting, part)) << part;
 }
 
 TEST_F(Backfills, NothingIsFilledUnderALostClaim) {
