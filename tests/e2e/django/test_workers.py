@@ -18,7 +18,7 @@ from syzygy_client.daemon import presence
 presence.END_SECONDS = 30
 """
 COMMAND = """
-import ctypes, os, signal, sys, time
+import ctypes, os, signal, sys, threading, time
 from django.core.management import BaseCommand, call_command, load_command_class
 from syzygy_client import workers
 workers.DELAY_SECONDS = {delay}
@@ -85,7 +85,10 @@ class WorkerTest(DeveloperCase):
     def test_a_handler_that_restores_the_previous_one_can_finish_its_job(self):
         handler = "previous = signal.signal(signal.SIGTERM, lambda *_: signal.signal(signal.SIGTERM, previous))"
         busy = "any(iter(lambda: signal.getsignal(signal.SIGTERM) == previous, None))"  # so the handler runs before any other thread
-        self.stop(self.work(f"{handler}; {busy}; time.sleep(1.5)", delay=1), 0)
+        noticed = "[thread.join(30) for thread in threading.enumerate() if thread.name == 'syzygy termination']; print('handles')"
+        worker = self.work(f"{handler}; {noticed}; {busy}; time.sleep(1.5)")
+        self.site.waits(worker, "handles")
+        self.stop(worker, 0)
 
     def test_the_child_of_a_worker_keeps_the_default_for_sigterm(self):
         child = "child = os.fork() or signal.raise_signal(signal.SIGTERM); print('child:', os.waitpid(child, 0)[1])"
