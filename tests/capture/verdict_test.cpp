@@ -55,7 +55,7 @@ TEST(MissedWrites, AreAskedAboutOnceAndNeverStopADeployment) {
         program("", "pre_deploy", "because it reads table stories")}) {
     const auto objections = objections_to({step});
     ASSERT_EQ(objections.size(), 1U) << step;
-    EXPECT_THAT(printed(objections), AllOf(HasSubstr("reads table stories"), HasSubstr("repairs only inserts")));
+    EXPECT_THAT(printed(objections), AllOf(HasSubstr("reads table stories"), HasSubstr("refill all rows")));
     EXPECT_FALSE(objections[0].stops_migrate);
     EXPECT_EQ(printed(objections_to({kAccepted + step})), "");
   }
