@@ -8,6 +8,7 @@ from ..advice_oracle.advice import Draft
 from ..advice_oracle.author import Checkout
 from ..advice_oracle.subjects import Subject
 from ..split_oracle.pipeline import REFUSED, stages_of
+from ..support.diagnostics import diagnostics_in, split_arguments
 from ..support.processes import ScratchDirectory
 
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, qty int, code text, size int, CONSTRAINT one_size UNIQUE (size));\n"
@@ -131,6 +132,12 @@ class CheckTest(BranchTest):
         said = self.check("UPDATE items SET code = 'x' WHERE id = 1;\n" + addition)
         self.assertIn("-- syzygy:stage pre_deploy", said)
         self.assertNotRegex(said, 'syzygy:stage post_deploy|= "post_deploy"')
+
+    def test_the_command_for_a_derived_column_works_as_printed(self):
+        fill = "ALTER TABLE items ADD twice int;\nUPDATE items SET twice = qty * 2;\n"
+        fixes = [fix for one in diagnostics_in(self.check("-- syzygy:stage pre_deploy\n" + fill)) for fix in one.fixes]
+        (advice,) = (fix for fix in fixes if "without a stage marker" in fix)
+        self.assertIn("wrote", self.said(fill, 0, "split", *split_arguments(advice)))
 
     def test_no_marker_is_offered_that_would_answer_an_unseen_question(self):
         self.assertNotIn("syzygy:stage", self.check(UPDATE + DROP_KEY))

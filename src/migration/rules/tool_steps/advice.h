@@ -21,6 +21,9 @@ inline constexpr std::string_view kReplaceProgramWithInsert =
     "where that table is added, which split keeps current";
 inline constexpr std::string_view kLaterFillRepairsInserts =
     "If SQL cannot derive the column, repeat post-deploy for all rows; filling NULLs repairs only inserts.";
+inline constexpr std::string_view kLaterFillByToolStep =
+    "If SQL cannot derive the column, refill all rows post-deploy. Post-deploy programs need "
+    "migrates_at_startup = false.";
 
 // The answers to missed-writes. The first has its condition in the rule. `file` is empty if split needs none.
 Fix way_to_derive_column(const std::string& file);

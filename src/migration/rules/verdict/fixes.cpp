@@ -16,9 +16,6 @@ namespace syzygy::migration {
 namespace {
 
 constexpr std::size_t kMarkerQuestionsMax = 3;  // for each stage
-constexpr std::string_view kLaterProgram =
-    "If SQL cannot derive the column, refill all rows post-deploy. Post-deploy programs need "
-    "migrates_at_startup = false.";
 
 Fix fix_for_tool_step(const Migration& migration) {
   if (loads_rows(migration.up)) {
@@ -173,7 +170,7 @@ void add_fixes(Objection& objection, const Migration& migration, const VerdictOp
   for (Fix& fix : further_safe_fixes(objection)) fixes.push_back(std::move(fix));
   if (objection.archive) fixes.push_back(*objection.archive);
   if (objection.rule == kMissedWrites.id)
-    objection.notes.emplace_back(migration.up.captured.tool_reason ? kLaterProgram : kLaterFillRepairsInserts);
+    objection.notes.emplace_back(migration.up.captured.tool_reason ? kLaterFillByToolStep : kLaterFillRepairsInserts);
   if (!asks) {
     if (auto ignore = way_to_overrule(objection)) fixes.push_back(std::move(*ignore));
     return;
