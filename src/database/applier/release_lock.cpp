@@ -31,8 +31,8 @@ LockAttempt try_release_lock(db::Driver& db, const std::string& target, const Re
   const auto taken = db.query(db::shared_sql("take release lock"), {target, instance.region, instance.release});
   if (!taken) return {.obstacle = taken.error().message};
   const std::string& state = taken->front().front();
-  if (state == "standby")
-    return {.obstacle = "--database is a standby, whose locks the applier does not see", .is_final = true};
+  // Not final: a failover can promote it, or point the URL at another server.
+  if (state == "standby") return {.obstacle = "--database is a standby, whose locks the applier does not see"};
   return {.is_held = state == "held"};
 }
 

@@ -4,9 +4,11 @@ import signal
 import socket
 import sys
 import unittest
+from contextlib import closing
 
 from ..support.daemon import get_json
 from ..support.processes import Process, wait_until
+from ..support.replication import Image, Server, Standby
 from ..support.tools import task_queue
 from .developer import DeveloperCase
 from .shop import FILL, INITIAL
@@ -53,6 +55,11 @@ class WorkerTest(DeveloperCase):
         process = self.start("work", **environment)
         self.site.waits(process, "running")
         return process
+
+    def refusing_url(self):
+        refusing = self.enterContext(socket.socket())  # bound, but not listening
+        refusing.bind(("127.0.0.1", 0))
+        return f"http://127.0.0.1:{refusing.getsockname()[1]}"
 
     def instances(self):
         try:
@@ -138,9 +145,7 @@ class WorkerTest(DeveloperCase):
                                    "WHERE datname = current_database())")  # fmt: skip
 
         self.manage("migrate", "--ignore-gate", "--release", "v1")
-        refusing = self.enterContext(socket.socket())  # bound, but not listening
-        refusing.bind(("127.0.0.1", 0))
-        nowhere = f"http://127.0.0.1:{refusing.getsockname()[1]}"
+        nowhere = self.refusing_url()
         first = self.work(FOR_EVER, SYZYGY_URL=nowhere)
         ((holder,),) = wait_until("it shows its release", holders)
         second = self.work(FOR_EVER, SYZYGY_URL=nowhere)
@@ -154,6 +159,14 @@ class WorkerTest(DeveloperCase):
         second.stop(signal.SIGTERM)
         self.ended(self.site, [migrating])
         self.assertEqual((self.site.recorded(), self.instances()), (["0001_initial", "0002_less"], []))
+
+    def test_a_worker_that_reaches_a_standby_shows_its_release_once_that_is_promoted(self):
+        primary = self.enterContext(closing(Server(self.enterContext(closing(Image())).data)))
+        standby = self.enterContext(closing(Standby(primary)))
+        worker = self.work(FOR_EVER, SYZYGY_URL=self.refusing_url(), SHOP_PORT=str(standby.port), SHOP_DATABASE="postgres")
+        self.site.waits(worker, "it is a standby")
+        standby.promote()
+        wait_until("it shows its release", lambda: standby.administer("SELECT pid FROM pg_locks WHERE classid = 1937340928"))
 
 
 if __name__ == "__main__":

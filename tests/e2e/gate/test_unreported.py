@@ -115,11 +115,14 @@ class Unreported(ShopTest):
         self.assertIn("goes through a pooler", instance.output())
         self.assertEqual(self.holders(), [])
 
-    def test_no_lock_is_taken_on_a_standby(self):
+    def test_the_lock_is_taken_on_a_standby_only_once_it_is_promoted(self):
         image = self.enterContext(closing(Image()))
         primary = self.enterContext(closing(Server(image.data)))
         standby = self.enterContext(closing(Standby(primary)))
         self.assertIn("is a standby", self.unreported("v1", "sidecar", DATABASE_URL=standby.url_of("postgres")).output())
+        self.assertEqual(standby.administer(INSTANCES.format("postgres")), [])
+        standby.promote()
+        wait_until("it has the lock", lambda: standby.administer(INSTANCES.format("postgres")))
 
     def test_unusable_settings_stop_the_instance(self):
         for command in (SERVE, ("sidecar",)):

@@ -9,6 +9,7 @@ import re
 import socket
 import threading
 from contextlib import suppress
+from enum import Enum
 from typing import Any, List, Optional
 
 from django.conf import settings
@@ -62,6 +63,13 @@ class ReleaseLocks:
             lock.forked()
 
 
+class _Obstacle(Enum):
+    """Why the lock cannot be held in a database."""
+
+    POOLER = "the connection goes through a pooler, where its lock would outlive this instance"
+    STANDBY = "it is a standby, whose locks the applier does not see"
+
+
 class _ReleaseLock:
     def __init__(self, alias: str, rounds: RoundSettings) -> None:
         self._alias = alias
@@ -78,14 +86,14 @@ class _ReleaseLock:
         try:
             if connections[self._alias].vendor != "postgresql":
                 return False
-            obstacle = "" if self._is_held() else self._take()
+            obstacle = None if self._is_held() else self._take()
         except Exception as error:  # the driver's own, or those of a custom backend
             self.release()
             self._warn(str(error).strip())
             return True
         if obstacle:
-            self._warn(obstacle)
-        return not obstacle
+            self._warn(obstacle.value)
+        return obstacle is not _Obstacle.POOLER  # a failover can promote a standby
 
     def release(self) -> None:
         connection, self._connection = self._connection, None
@@ -104,8 +112,7 @@ class _ReleaseLock:
         self.release()
         return False
 
-    def _take(self) -> str:
-        """Returns why the lock cannot be held in this database, or ""."""
+    def _take(self) -> Optional[_Obstacle]:
         wrapper = connections[self._alias].copy()
         wrapper.settings_dict["OPTIONS"].pop("pool", None)
         self._connection = wrapper.get_new_connection({**_LIMITS, **wrapper.get_connection_params()})
@@ -113,12 +120,12 @@ class _ReleaseLock:
         is_direct = self._connection.info.backend_pid == self._value("select pg_catalog.pg_backend_pid()")
         if not (is_direct or keeps_session(getattr(settings, ROUNDS, None) or {}, os.environ)):
             self.release()
-            return "the connection goes through a pooler, where its lock would outlive this instance"
+            return _Obstacle.POOLER
         self._value(_SQL["keep release lock"], socket.gethostname())
         state = self._value(_SQL["take release lock"], *self._label)
         if state != "held":
             self.release()
-        return "it is a standby, whose locks the applier does not see" if state == "standby" else ""
+        return _Obstacle.STANDBY if state == "standby" else None
 
     def _value(self, sql: str, *params: object) -> Any:
         with self._connection.cursor() as cursor:
