@@ -94,6 +94,21 @@ class VerificationTest(SplitFilesTest):
         self.assertEqual(self.values("code"), ["x", "b"])
         self.assert_no_helpers()
 
+    def test_a_swap_keeps_a_not_null_that_partitions_also_declare(self) -> None:
+        base = """CREATE TABLE items (id int, qty int NOT NULL, code text) PARTITION BY RANGE (id);
+            CREATE TABLE items_low PARTITION OF items FOR VALUES FROM (0) TO (100) PARTITION BY HASH (id);
+            CREATE TABLE items_even PARTITION OF items_low FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+            CREATE TABLE items_odd PARTITION OF items_low FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+            ALTER TABLE items_low ALTER qty SET NOT NULL;
+            ALTER TABLE items_odd ALTER qty SET NOT NULL;
+            """
+        names = "SELECT (conrelid::regclass, conname, conislocal)::text FROM pg_constraint WHERE contype = 'n' AND conname ~ '^items' ORDER BY 1"
+        self.pre_deploy(WIDEN, base + ROWS)
+        before = self.column(names)  # PostgreSQL 18 names NOT NULL
+        self.post_deploy("migrate")
+        self.assertIn("qty bigint NOT NULL", self.columns())
+        self.assertEqual((self.values("qty"), self.column(names)), ([10, 20], before))
+
     def test_partition_attached_between_the_halves(self) -> None:
         for tool, change, column, expected in (
             ("migrate", WIDEN, "qty", [10, 20, 30]),

@@ -318,6 +318,7 @@ Replacement change_type(const Context& context, const Action& action, const Clas
   swap.copy = copy;
   swap.verified_by = constraint_name(action, action.part, "verify");
   swap.not_null = preconditions.not_null || (late && becomes_not_null(context, action));
+  swap.is_partitioned = context.is_partitioned(action.object);
   swap.type = type->name;
   if (swap.not_null) context.memory.proved_not_null.insert(apart_key(action.object, action.part));
   std::vector<std::string> required = followers.conditions;

@@ -15,6 +15,23 @@ std::string add_to_plan(const std::string& query) {
                      query);
 }
 
+// A query on `col` for the statements that move the name of the column's NOT NULL to the copy. A partition that also
+// declares NOT NULL itself keeps that name when its parent drops it, and can release it only afterwards.
+std::string move_not_null_name(const Swap& swap, const Preconditions& preconditions) {
+  constexpr std::string_view kOfTable =
+      R"(SELECT format('ALTER TABLE %s DROP CONSTRAINT %2$I, ADD CONSTRAINT %2$I NOT NULL %3$I', attrelid::regclass, conname, {0})
+        FROM col JOIN pg_constraint ON conrelid = attrelid AND conkey = ARRAY[attnum]
+        WHERE contype = 'n' AND attrelid = {1}::regclass)";
+  constexpr std::string_view kOfPartitions =
+      R"(SELECT string_agg(format('ALTER TABLE %s DROP CONSTRAINT %I;', relid, conname), '' ORDER BY level)
+          || string_agg(format('ALTER TABLE %s ADD CONSTRAINT %I NOT NULL %I', relid, conname, {0}), ';' ORDER BY level DESC)
+        FROM col JOIN pg_constraint ON conrelid = attrelid AND conkey = ARRAY[attnum] JOIN pg_partition_tree({1}::regclass) ON relid = attrelid
+        WHERE contype = 'n' AND conislocal HAVING bool_or(level = 0))";
+  const std::string copy = as_sql_text(swap.copy);
+  const std::string table = as_sql_text(preconditions.table_sql);
+  return swap.is_partitioned ? fmt::format(kOfPartitions, copy, table) : fmt::format(kOfTable, copy, table);
+}
+
 // Plans the statements that give the copy what ALTER COLUMN ... TYPE keeps of a column, in the table and in each
 // partition. The option pg_attver is the server's own version of the column.
 //
@@ -32,9 +49,7 @@ std::string plan_attributes(const Swap& swap, const Preconditions& preconditions
       UNION ALL SELECT format('COMMENT ON COLUMN %s.%I IS %L', attrelid::regclass, {1}, col_description(attrelid, attnum))
         FROM col WHERE col_description(attrelid, attnum) IS NOT NULL
       -- PostgreSQL 18 gives NOT NULL a name, which the old column must release first.
-      UNION ALL SELECT format('ALTER TABLE %s DROP CONSTRAINT %2$I, ADD CONSTRAINT %2$I NOT NULL %3$I', attrelid::regclass, conname, {1})
-        FROM col JOIN pg_constraint ON conrelid = attrelid AND conkey = ARRAY[attnum]
-        WHERE contype = 'n' AND attrelid = {2}::regclass
+      UNION ALL {2}
       UNION ALL SELECT format('GRANT %s (%I) ON %s TO %s %s', privilege_type, {1}, attrelid::regclass,
           CASE WHEN grantee = 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END)
         FROM col, aclexplode(attacl)
@@ -43,7 +58,7 @@ std::string plan_attributes(const Swap& swap, const Preconditions& preconditions
         WHERE lanname = 'plpgsql' AND tgname !~ '^[!~]syzygy_' AND pg_has_role(proowner, 'USAGE')
     ) AS statements (statement))",
       with_column_sql(preconditions.table_sql, preconditions.column), as_sql_text(swap.copy),
-      as_sql_text(preconditions.table_sql)));
+      move_not_null_name(swap, preconditions)));
 }
 
 // A WITH clause that defines dependent (name, definition, settings): the column's indexes and constraints. A definition

@@ -21,6 +21,7 @@ struct Swap {
   std::string type;                    // of that column
   std::string verified_by;             // the name of the bridge's constraint
   bool not_null = false;               // that constraint also proves that the copy has no NULL
+  bool is_partitioned = false;         // the table
   std::vector<std::string> releases;   // drop the column's constraints
   std::vector<std::string> restores;   // give the copy those constraints, and its indexes their names
   std::vector<std::string> replaced;   // the indexes that get another definition, and so are not compared
