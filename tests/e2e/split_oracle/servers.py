@@ -194,7 +194,7 @@ class Servers:
         database.client.execute(f"{'GRANT' if case.migrator.skips_triggers else 'REVOKE'} {privilege}")
         if case.through_migrate:
             database.clear()
-            database.client.execute("DROP SCHEMA IF EXISTS syzygy CASCADE")
+            database.client.execute("DROP SCHEMA IF EXISTS syzygy, syzygy_dropped CASCADE")
             self._migrate_setup(case.setup, database.url(case.migrator.role))
         else:
             database.load(case)
