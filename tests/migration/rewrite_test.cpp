@@ -349,6 +349,19 @@ TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
   EXPECT_EQ(split->parts[1].kind, StepKind::kAddKey);
 }
 
+TEST(Split, AValidationDoesNotFollowTheLockOfAReplacedCheck) {
+  const auto split = split_migration(migration_of("ALTER TABLE t DROP CONSTRAINT IF EXISTS old;\n"
+                                                  "ALTER TABLE t ADD b int;\n"
+                                                  "ALTER TABLE t ADD CONSTRAINT sized CHECK (b > 0);\n"
+                                                  "ALTER TABLE t ADD CONSTRAINT old CHECK (a > 0);\n"),
+                                     Schema(), {});
+  ASSERT_TRUE(split) << split.error().message;
+  const auto validation = std::ranges::find_if(
+      split->parts, [](const SplitPart& part) { return part.up.contains("VALIDATE CONSTRAINT sized"); });
+  ASSERT_NE(validation, split->parts.end());
+  EXPECT_FALSE(validation->up.contains("DROP CONSTRAINT")) << validation->up;
+}
+
 TEST(Split, EachHalfHasItsSettings) {
   const std::string set = "SELECT set_config('search_path', 's', false);\n";
   const std::string reset = "RESET search_path;\n";

@@ -530,7 +530,8 @@ std::size_t round_after(const Piece& earlier, const Piece& piece, const Schema& 
   const std::size_t next = earlier.round + 1;
   if (earlier.is(Piece::Role::kAddsUsedEnumValue) && !piece.subject().is<op::AddEnumValue>()) return next;
   // Nothing reads a whole table while an earlier statement of its transaction holds a lock on one.
-  if (piece.scans() && !piece.outside() && !earlier.neutral() && !earlier.scans()) return next;
+  const bool locks = (!earlier.neutral() || earlier.removes) && !earlier.scans();
+  if (piece.scans() && !piece.outside() && locks) return next;
   if (earlier.command == piece.command) {
     if (piece.step < earlier.step) return 0;
     return piece.step > earlier.step && !piece.outside() ? next : earlier.round;
