@@ -350,11 +350,13 @@ TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
 }
 
 TEST(Split, AValidationDoesNotFollowTheLockOfAReplacedCheck) {
+  Schema schema;
+  replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, "CREATE TABLE t (a int);", ""), schema);
   const auto split = split_migration(migration_of("ALTER TABLE t DROP CONSTRAINT IF EXISTS old;\n"
                                                   "ALTER TABLE t ADD b int;\n"
                                                   "ALTER TABLE t ADD CONSTRAINT sized CHECK (b > 0);\n"
                                                   "ALTER TABLE t ADD CONSTRAINT old CHECK (a > 0);\n"),
-                                     Schema(), {});
+                                     schema, {});
   ASSERT_TRUE(split) << split.error().message;
   const auto validation = std::ranges::find_if(
       split->parts, [](const SplitPart& part) { return part.up.contains("VALIDATE CONSTRAINT sized"); });

@@ -16,7 +16,8 @@ std::string add_to_plan(const std::string& query) {
 }
 
 // A query on `col` for the statements that move the name of the column's NOT NULL to the copy. A partition that also
-// declares NOT NULL itself keeps that name when its parent drops it, and can release it only afterwards.
+// declares NOT NULL itself keeps that name when its parent drops it, and can release it only afterwards. Other
+// tables have the shorter query, because it is in the checksums of stored steps; see preconditions.cpp.
 std::string move_not_null_name(const Swap& swap, const Preconditions& preconditions) {
   constexpr std::string_view kOfTable =
       R"(SELECT format('ALTER TABLE %s DROP CONSTRAINT %2$I, ADD CONSTRAINT %2$I NOT NULL %3$I', attrelid::regclass, conname, {0})
