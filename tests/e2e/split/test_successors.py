@@ -51,9 +51,12 @@ class Successors(StepsTest):
             finally:
                 connection.rollback()
 
-    def holds(self, statements, probes, *answers, base=BASE):
+    def holds(self, statements, probes, *answers, base=BASE, by_hand=None):
         """The probes have their first results after each step. Returns the titles of the steps."""
         project = self.started(base=base)
+        if by_hand:
+            with psycopg.connect(project.env["DATABASE_URL"]) as connection:
+                connection.execute(by_hand)
         self.split(project, script(statements), *answers)
         self.ends(0, project.run("check", "--strict", "--scratch", self.postgres.scratch_url))
         expected = [self.observe(project, probe) for probe in probes]
@@ -75,6 +78,22 @@ class Successors(StepsTest):
             [MEMO, ITEMS + "DROP CONSTRAINT positive", ITEMS + "ADD CONSTRAINT sane CHECK (qty > 0 AND qty < 99)"], [NO_QTY]
         )
         self.assertRegex(titles[-1], "post-deploy .*drop constraint positive")
+
+    def test_a_constraint_that_no_migration_added_waits_for_one_of_its_name(self):
+        checked = [MEMO, ITEMS + "ADD CONSTRAINT sized CHECK (memo <> '')"]
+        same_rank = "INSERT INTO items (id, sku, rank) VALUES (2, 't', 1)"
+        for definition, probe, *answers in (
+            ("CHECK (rank > 0)", "UPDATE items SET rank = 0"),
+            ("FOREIGN KEY (rank) REFERENCES ranks", "UPDATE items SET rank = 0"),
+            ("UNIQUE (rank)", same_rank, "--stage", "pre_deploy"),
+            ("UNIQUE (rank)", same_rank, "--stage", "post_deploy"),
+        ):
+            addition = ITEMS + f"ADD CONSTRAINT ranked {definition}"
+            for between in ([], [MEMO], checked):
+                with self.subTest(definition, between=between, answers=answers):
+                    change = [ITEMS + "DROP CONSTRAINT IF EXISTS ranked", *between, addition]
+                    base = BASE + "CREATE TABLE ranks (id int PRIMARY KEY);\nINSERT INTO ranks VALUES (1);\n"
+                    self.holds(change, [probe], *answers, base=base, by_hand=addition)
 
     def test_a_looser_check_replaces_not_null_before_the_deployment(self):
         change = [MEMO, ITEMS + "ALTER sku DROP NOT NULL", ITEMS + "ADD CONSTRAINT named CHECK (sku IS NOT NULL OR memo IS NOT NULL)"]

@@ -381,6 +381,23 @@ bool is_needed_in(Stage stage, const std::vector<Piece>& pieces, std::size_t ind
   });
 }
 
+// DROP CONSTRAINT IF EXISTS usually finds nothing before the first ADD of that name. So it has no successors, and is no
+// reason to ask or refuse. A constraint that someone has added by hand still stays until the new one takes its name.
+void keep_conditional_drops_with_additions(std::vector<Piece>& pieces) {
+  for (auto drop = pieces.begin(); drop != pieces.end(); ++drop) {
+    const Action& dropped = drop->analysis.actions.front();
+    if (!dropped.is<op::DropConstraint>() || !dropped.if_exists) continue;
+    if (drop->analysis.actions.size() > 1 || !drop->replacements.empty()) continue;
+    const auto addition = std::find_if(drop + 1, pieces.end(),
+                                       [&](const Piece& piece) { return does_to<op::AddConstraint>(piece, dropped); });
+    if (addition == pieces.end()) continue;
+    drop->timing = Piece::Timing::kDelayed;
+    if (!drop->neutral() || addition->neutral()) continue;
+    const auto index = static_cast<std::size_t>(drop - pieces.begin());
+    drop->pin_to(is_needed_in(Stage::kPreDeploy, pieces, index) ? Stage::kPreDeploy : addition->stage);
+  }
+}
+
 // A neutral statement (COMMENT, ANALYZE) takes the stage of the last earlier piece that it conflicts with. If there is
 // none (a scratch table that later pieces need), it takes that of the later ones. A recreated object takes the stage of
 // its DROP.
@@ -680,6 +697,7 @@ void assign_stages(std::vector<Piece>& pieces, const Schema& before) {
   mark_retired_overloads(pieces, before);
   keep_defaults_with_swaps(pieces);
   keep_views_with_swaps(pieces);
+  keep_conditional_drops_with_additions(pieces);
   place_neutral(pieces);
 }
 

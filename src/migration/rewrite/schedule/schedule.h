@@ -12,7 +12,7 @@
 
 namespace syzygy::migration {
 
-// Sets the stage of neutral pieces, and of those that must stay with the swap of a column.
+// Sets the stage of neutral pieces, and of those that must stay with the swap of a column or a constraint.
 void assign_stages(std::vector<Piece>& pieces, const Schema& before);
 
 // An index that takes the name of another waits until that one is dropped or renamed, after the deployment.
