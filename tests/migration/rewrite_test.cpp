@@ -349,13 +349,14 @@ TEST(Split, AForeignKeyUnderDefaultNullIsValidatedApart) {
   EXPECT_EQ(split->parts[1].kind, StepKind::kAddKey);
 }
 
-TEST(Split, AValidationDoesNotFollowTheLockOfAReplacedCheck) {
+TEST(Split, AValidationDoesNotFollowTheLockOfADroppedCheck) {
   Schema schema;
-  replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, "CREATE TABLE t (a int);", ""), schema);
-  const auto split = split_migration(migration_of("ALTER TABLE t DROP CONSTRAINT IF EXISTS old;\n"
-                                                  "ALTER TABLE t ADD b int;\n"
-                                                  "ALTER TABLE t ADD CONSTRAINT sized CHECK (b > 0);\n"
-                                                  "ALTER TABLE t ADD CONSTRAINT old CHECK (a > 0);\n"),
+  const std::string tables = "CREATE TABLE t (a int CONSTRAINT old CHECK (a > 0)); CREATE TABLE u (id int);";
+  replay(Dialect::kPostgres, split_statements(Dialect::kPostgres, tables, ""), schema);
+  const auto split = split_migration(migration_of("ALTER TABLE t DROP CONSTRAINT old;\n"
+                                                  "ALTER TABLE u ADD b int;\n"
+                                                  "ALTER TABLE u ADD CONSTRAINT sized CHECK (b > 0);\n"
+                                                  "ALTER TABLE t DROP a;\n"),
                                      schema, {});
   ASSERT_TRUE(split) << split.error().message;
   const auto validation = std::ranges::find_if(
