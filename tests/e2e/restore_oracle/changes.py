@@ -81,7 +81,8 @@ def _replace_column(_: Random, s: Subject) -> Change:
 
 def _add_column_again(random: Random, s: Subject) -> Change:
     datatype = s.table.columns[s.column]
-    default = random.choice(("", f" DEFAULT {literal(datatype.values[0])}"))
+    value = next(value for value in datatype.values if "NULL" not in value)  # the migration may run with array_nulls = off
+    default = random.choice(("", f" DEFAULT {literal(value)}"))
     add = s.alter(f"ADD COLUMN {quoted(s.column)} {s.table.own(datatype.sql)}{default}")
     return Change((s.drop_column, add), (s.column,), leaves_room=True)
 

@@ -124,8 +124,13 @@ class Recovery:
         raise Wrong("the advice of restore leads nowhere")
 
     def _follow(self, reason: str, message: str, request: Request, writer: Writer) -> Request:
+        # A table that hidden code may have rewritten is copied whole, although only a column is empty afterwards.
+        has_room = writer.change.leaves_room and (request.column is not None or not writer.change.columns)
         match reason:
-            case "RESTORE_EXISTS" if writer.change.leaves_room and self.case.fills_existing:
+            case "RESTORE_EXISTS" if "the child table" in message:
+                self.database.change_schema(_printed(r"pass --into-existing: (.*);", message))
+                return replace(request, into_existing=True)
+            case "RESTORE_EXISTS" if has_room and self.case.fills_existing:
                 return replace(request, into_existing=True)
             case "RESTORE_EXISTS":
                 return replace(request, new_name=_word_after("pass --as", message))

@@ -76,6 +76,8 @@ class Project:
         elif rules := set(_IGNORE_ADVICE.findall(error.partition("would lose data or expose it")[2])):
             comments = "".join(f"-- syzygy:ignore-file {rule} because the author is mistaken\n" for rule in sorted(rules))
             self._release.write_text(comments + self._release.read_text())
+        elif "destroyed other data each time" in error:
+            return any(table.rows == 0 for table, _ in self._case.changes)  # its first rows arrived between the attempts
         else:
             return any(text in error for text in _TRANSIENT)
         return True
