@@ -141,7 +141,7 @@ class Code:
     def _require_same(self, table: Relation, actual: list[Row], wanted: list[Row], aspect: str, context: str, in_the_end: bool) -> None:
         """Ignores the columns that only the subject has."""
         actual = self._without_added(table, actual)
-        columns = list((wanted or actual or [{}])[0])
+        columns = [name for name in (wanted or actual or [{}])[0] if not self.exemptions.is_newly_numbered(table, name)]
         if not (self._is_old or in_the_end):
             columns = [
                 name

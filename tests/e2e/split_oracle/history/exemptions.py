@@ -19,7 +19,7 @@ class Exemptions:
         self._old_columns = {(aspect, name) for aspect, name in changed if ("column", name) in before}
         self._new_columns = {name for aspect, name in changed if aspect == "column" and (aspect, name) not in before}
         self._dropped_columns = {name for aspect, name in changed if aspect == "column" and (aspect, name) not in after}
-        self._before = before
+        self._before, self._after = before, after
         self._foreign_keys_differ = any("FOREIGN KEY" in before.get(key, "") + after.get(key, "") for key in changed)
         self._triggers_differ = any(
             (aspect == "trigger" and ("relation", name.rpartition(".")[0]) in before) or (aspect == "function" and (aspect, name) in before)
@@ -34,6 +34,11 @@ class Exemptions:
     def awaits_not_null(self, table: Relation, column: str) -> bool:
         """Until the constraint is enforced, new code may read a NULL that its cleanup has yet to replace."""
         return ("not null", f"{table.sql}.{column}") in self._old_columns
+
+    def is_newly_numbered(self, table: Relation, column: str) -> bool:
+        """A row's number depends on whether old code inserted it before or after the column was added."""
+        name = f"{table.sql}.{column}"
+        return name in self._new_columns and self._after.get(("generation", name)) in ("a", "d")
 
     def may_reject(self, table: Relation, statement: Statement, error: psycopg.Error) -> bool:
         """A foreign key is enforced until it is dropped, and a key until its column is. A new key is not yet enforced."""
