@@ -207,7 +207,7 @@ def plan_differences(released: dict[str, Any], new: dict[str, Any]) -> list[str]
         f"{after['file']}: {key} was {before[key]}, and is {after[key]}"
         for before, after in zip(released["steps"], new["steps"], strict=False)
         for key in ("id", "stage", "atomic", "backfill", "statements", "content")
-        if before[key] != after[key]
+        if before[key] != after[key] and (key, before[key]) != ("stage", "unknown")  # such a step runs only in a whole plan
     ]
     if released["plan_hash"] != new["plan_hash"]:
         differences.append(f"the plan hash was {released['plan_hash']}, and is {new['plan_hash']}")
