@@ -14,7 +14,7 @@ from .answers import COUNTED_RULES, STAGES, Answers
 from .catalogue import read_catalogue
 from .checkout import Checkout
 from .contract import Contract
-from .databases import Comparison, Database, Snapshot, temporary
+from .databases import Comparison, Database, PostgresDatabase, Snapshot, temporary
 from .formats import Migration
 from .gaps import watching_for_gaps
 from .program import REFUSED, Fault, Program
@@ -113,7 +113,7 @@ class Release:
     @contextmanager
     def _watching(self, database: Database) -> Iterator[None]:
         """Adds a fault for each gap in the steps that the block applies. A file without a transaction has gaps of its own."""
-        if not (self.checkout.has_steps() and self.migration.in_transaction):
+        if not (isinstance(database, PostgresDatabase) and self.checkout.has_steps() and self.migration.in_transaction):
             yield
             return
         with watching_for_gaps(database.url) as gaps:
