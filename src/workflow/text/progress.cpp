@@ -94,14 +94,13 @@ applier::RunObserver reporting_observer(Reporter& reporter, const Plan& plan,
     reporter.warn("lost the database connection during " + plan.steps[index].id.value + " (" + error.message +
                   "); checking whether the step was committed");
   };
-  observer.on_applied = [&reporter, directory, has_clients](const migration::PlannedStep& step,
-                                                            std::optional<Duration> took) {
+  observer.on_applied = [&reporter, reconnect = ReconnectText(directory), has_clients](
+                            const migration::PlannedStep& step, std::optional<Duration> took) mutable {
     const bool background = step.backfill && step.backfill->background;
     const char* done = step.step.direction == Direction::kDown ? "reverted" : background ? "recorded" : "applied";
     reporter.info(fmt::format("{} {} ({})", done, whole_name(step),
                               took ? duration_text(*took) : "confirmed after reconnecting"));
-    if (const std::string advice = has_clients ? reconnect_text(directory, step) : ""; !advice.empty())
-      reporter.warn(advice);
+    if (const std::string advice = has_clients ? reconnect.after(step) : ""; !advice.empty()) reporter.warn(advice);
   };
   return observer;
 }

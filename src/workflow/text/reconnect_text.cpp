@@ -1,5 +1,6 @@
 #include "workflow/text/reconnect_text.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -77,26 +78,26 @@ RetypedObjects retyped_by(const migration::PlannedStep& step, const migration::S
   return retyped;
 }
 
-migration::Schema schema_before_step(std::span<const migration::Migration> directory, const Step& step) {
-  migration::Schema schema;
-  for (const migration::Migration& migration : directory) {
-    const bool is_step = same_id(migration.id, step.id);
-    if (is_step && step.direction == Direction::kUp) break;
-    migration::replay(migration::Dialect::kPostgres,
-                      migration::statements_of(migration::Dialect::kPostgres, migration.up), schema, migration.schema);
-    if (is_step) break;
-  }
-  return schema;
-}
-
 }  // namespace
 
-std::string reconnect_text(std::span<const migration::Migration> directory, const migration::PlannedStep& step) {
-  migration::Schema schema;
-  schema.assume_anything();
-  if (retyped_by(step, schema).empty()) return "";  // most steps need no replay
-  schema = schema_before_step(directory, step.step);
-  const RetypedObjects retyped = retyped_by(step, schema);
+void ReconnectText::replay_until(const Step& step) {
+  auto end = std::ranges::find_if(directory_, [&](const auto& migration) { return same_id(migration.id, step.id); });
+  if (end != directory_.end() && step.direction == Direction::kDown) ++end;
+  const auto count = static_cast<std::size_t>(end - directory_.begin());
+  if (count < replayed_) *this = ReconnectText(directory_);
+  for (; replayed_ < count; ++replayed_) {
+    const migration::Migration& migration = directory_[replayed_];
+    migration::replay(migration::Dialect::kPostgres,
+                      migration::statements_of(migration::Dialect::kPostgres, migration.up), schema_, migration.schema);
+  }
+}
+
+std::string ReconnectText::after(const migration::PlannedStep& step) {
+  migration::Schema unknown;
+  unknown.assume_anything();
+  if (retyped_by(step, unknown).empty()) return "";  // most steps need no replay
+  replay_until(step.step);
+  const RetypedObjects retyped = retyped_by(step, schema_);
   if (retyped.empty()) return "";
   const std::string change = retyped.columns.empty()
                                  ? " changed the result type of " + join_text(retyped.functions, ", ")
