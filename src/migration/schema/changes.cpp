@@ -225,6 +225,7 @@ void Schema::create_unnamed_index(const Action& action) {
 void Schema::redefine(Known& old, const Action& action) {
   if (const auto* const routine = action.as<op::CreateRoutine>()) {
     old.stable = routine->stable;
+    old.calls_rare_builtin = routine->calls_rare_builtin;
     old.type = routine->signature;
     old.body = routine->parts;
   } else {

@@ -11,6 +11,10 @@ bool is_relation(ObjectKind kind) {
          kind == ObjectKind::kIndex || kind == ObjectKind::kSequence;
 }
 
+std::string function_key(const ObjectName& function) {
+  return function.schema.empty() || function.schema == "public" ? function.name : function.schema + "." + function.name;
+}
+
 std::string key_of(const ObjectName& object) {
   const ObjectKind kind = is_relation(object.kind)             ? ObjectKind::kTable
                           : object.kind == ObjectKind::kDomain ? ObjectKind::kType

@@ -19,6 +19,8 @@ bool is_relation(ObjectKind kind);  // relations share one namespace
 
 // Equal for two names if and only if they refer to the same object.
 std::string key_of(const ObjectName& object);
+// Its key in [stages.function].
+std::string function_key(const ObjectName& function);
 inline bool same_object(const ObjectName& a, const ObjectName& b) { return a.name == b.name && key_of(a) == key_of(b); }
 
 // A type as op::ColumnType spells it: "public.mood[]" -> {"public", "mood"}.

@@ -299,6 +299,11 @@ const std::vector<Action>* Schema::body_of(const ObjectName& routine) const {
   return alone ? &known->body : nullptr;
 }
 
+bool Schema::has_rare_builtin(const ObjectName& routine) const {
+  const Known* known = find(key_of(routine));
+  return known != nullptr && !known->gone && known->calls_rare_builtin;
+}
+
 const std::vector<std::string>* Schema::parts_of(const ObjectName& object) const {
   const Known* known = find(key_of(object));
   return known != nullptr && !known->parts.empty() ? &known->parts : nullptr;

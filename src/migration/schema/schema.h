@@ -140,6 +140,7 @@ class Schema {
   [[nodiscard]] bool is_small(const ObjectName& table) const;
   // The actions of a routine's body, or a domain's default; nullptr if no migration defines it.
   [[nodiscard]] const std::vector<Action>* body_of(const ObjectName& routine) const;
+  [[nodiscard]] bool has_rare_builtin(const ObjectName& routine) const;  // in its body; see sql/builtins.h
   // The overloads that migrations have defined, by signature.
   [[nodiscard]] const std::map<std::string, Routine>& overloads_of(const ObjectName& routine) const;
   // The one that an action such as DROP FUNCTION names; nullptr if it is not known.
@@ -208,6 +209,7 @@ class Schema {
     bool perhaps = false;
     bool gone = false;
     bool stable = false;
+    bool calls_rare_builtin = false;
     bool granted = false;
     bool keyed = false;
     std::size_t renamed_in = 0;

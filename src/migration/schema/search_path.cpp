@@ -152,11 +152,10 @@ class OwnCalls {
       const bool creates = action.is<op::Create>();
       if (creates && action.object.kind == ObjectKind::kFunction) made_.emplace(key_of(action.object), &action);
     }
-    if (!std::ranges::all_of(analysis.actions, writes_rows)) return;
-    for (const ObjectName& name : analysis.names) {
-      looked_ = 0;
-      if (name.kind != ObjectKind::kFunction || !may_change(name)) continue;
-      analysis.actions.emplace_back(op::Call{}, name);
+    if (std::ranges::all_of(analysis.actions, writes_rows)) add_changing_calls(analysis);
+    for (const Action& action : analysis.actions) {
+      if (action.is<op::Opaque>() && action.object.kind == ObjectKind::kFunction && has_rare_builtin(action.object))
+        analysis.rare_builtins.push_back(function_key(action.object));
     }
   }
 
@@ -164,6 +163,21 @@ class OwnCalls {
   static constexpr int kCallsMax = 256;  // followed per function; beyond that it may change anything
 
   static bool writes_rows(const Action& action) { return action.is<op::Write, op::AsQuery, op::SelectInto>(); }
+
+  void add_changing_calls(Analysis& analysis) {
+    for (const ObjectName& name : analysis.names) {
+      looked_ = 0;
+      if (name.kind != ObjectKind::kFunction || !may_change(name)) continue;
+      analysis.actions.emplace_back(op::Call{}, name);
+    }
+  }
+
+  [[nodiscard]] bool has_rare_builtin(const ObjectName& function) const {
+    const auto [first, end] = made_.equal_range(key_of(function));
+    if (first == end) return before_.has_rare_builtin(function);
+    const auto* const latest = std::prev(end)->second->as<op::CreateRoutine>();
+    return latest != nullptr && latest->calls_rare_builtin;
+  }
 
   // A function of the directory may have the name of a built-in one, such as strip or scale.
   void add_namesakes(Analysis& analysis) const {

@@ -23,13 +23,15 @@ enum class InTransaction : std::uint8_t { kAllowed, kRefused, kIgnored };
 // What is known of a statement besides its actions.
 struct StatementTraits {
   InTransaction in_transaction = InTransaction::kAllowed;
-  std::string transaction_note;            // for messages: "CREATE INDEX CONCURRENTLY"
-  bool frees_session_locks = false;        // DISCARD ALL, pg_advisory_unlock_all(): also releases the step's lock
-  std::size_t stopped_at = 0;              // op::Unknown: the byte at which the grammar stopped
-  bool plain_wrapper = false;              // a BEGIN or COMMIT without options, which our transaction can replace
-  bool alters_table = false;               // its actions are the commands of one ALTER TABLE: see in_order()
-  bool is_block = false;                   // its actions are those of a DO block, so any of them may be skipped
-  std::vector<std::string> rare_builtins;  // that a SELECT in it or its body calls; only for the plan hash of 0.8.0
+  std::string transaction_note;      // for messages: "CREATE INDEX CONCURRENTLY"
+  bool frees_session_locks = false;  // DISCARD ALL, pg_advisory_unlock_all(): also releases the step's lock
+  std::size_t stopped_at = 0;        // op::Unknown: the byte at which the grammar stopped
+  bool plain_wrapper = false;        // a BEGIN or COMMIT without options, which our transaction can replace
+  bool alters_table = false;         // its actions are the commands of one ALTER TABLE: see in_order()
+  bool is_block = false;             // its actions are those of a DO block, so any of them may be skipped
+  // Those that a SELECT in it or its body calls, and after qualify() the directory's functions that call one for it.
+  // Only for the plan hash of 0.8.0.
+  std::vector<std::string> rare_builtins;
   // The relations, types and functions that it names, once each, as written; not pg_catalog's.
   std::vector<ObjectName> names;
 

@@ -182,9 +182,10 @@ struct CreateRoutine : Create, Overload, Parts {
   std::string returns;                  // the result type, with the output parameters
   std::uint16_t arguments_min = 0;      // in a call
   std::uint16_t arguments_max = 0;
-  bool stable = false;        // declared STABLE or IMMUTABLE
-  bool for_triggers = false;  // RETURNS trigger, so only a trigger can call it
-  std::string body;           // empty unless it is a string
+  bool stable = false;              // declared STABLE or IMMUTABLE
+  bool for_triggers = false;        // RETURNS trigger, so only a trigger can call it
+  bool calls_rare_builtin = false;  // see builtins.h
+  std::string body;                 // empty unless it is a string
 
   bool operator==(const CreateRoutine&) const = default;
 };

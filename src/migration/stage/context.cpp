@@ -18,11 +18,6 @@ bool is_unexplained_call(const Action& action, const ClassifiedAction& classifie
          classified.classification.verdict == Verdict::kAmbiguous;
 }
 
-// Its key in [stages.function].
-std::string function_key(const ObjectName& function) {
-  return function.schema.empty() || function.schema == "public" ? function.name : function.schema + "." + function.name;
-}
-
 std::string row_change(const Action& action) {
   const char* verb = action.is<op::Insert>()   ? "inserts rows into "
                      : action.is<op::Update>() ? "updates rows of "

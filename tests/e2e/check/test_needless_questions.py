@@ -101,6 +101,13 @@ class NeedlessQuestions(StepsTest):
         released = "89c26ab2486bb489f8e0105b8276ebe191261d904d10f90b2d4e039572173e50"
         self.has_hash(released, "SELECT pg_column_size(1); UPDATE t SET k = 'a';", settings='[stages]\ndata = "post_deploy"\n')
 
+    def test_a_newly_known_function_leaves_the_hash_of_an_own_functions_call(self):
+        own = "CREATE FUNCTION f() RETURNS void LANGUAGE plpgsql AS 'BEGIN PERFORM hashtextextended(''a'', 0); END';"
+        self.has_hash("57fc75a5426965ff49b3df6c3042bbd1d10f113b3f0178f7540cea441d6ab4c4", own, "SELECT f();")
+        self.has_hash("b503cdebae3db3fc42b483cbb6e7628b1886417a983aba2b4442dfccab7dc357", own + " DO 'BEGIN PERFORM f(); END';")
+        late = '[stages.function]\nf = "post_deploy"\n'
+        self.has_hash("f702290a954e7191c706215ea6dfd4ccd8f19d55c35bd4a4cd96c43f322619b8", own, "SELECT f();", settings=late)
+
     def test_an_own_function_with_a_builtin_name_has_the_stage_of_its_body(self):
         released = "a1a0138a304e3d0d575b37000b06858b639bacbffd3251f1d356fa773df618f3"  # the call is post-deploy
         self.has_hash(released, "CREATE FUNCTION strip() RETURNS void LANGUAGE sql AS 'DROP TABLE t';", "SELECT strip();")

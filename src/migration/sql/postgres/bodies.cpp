@@ -233,6 +233,7 @@ void look_into_body(const JsonValue& tree, std::string_view statement, Reading& 
   if (!is_do) {
     op::CreateRoutine& routine = *analysis.actions.back().as<op::CreateRoutine>();
     routine.parts = std::move(body.actions);
+    routine.calls_rare_builtin = !analysis.rare_builtins.empty();
     routine.body = option_text(options, "as");
     return;
   }
