@@ -34,9 +34,9 @@ Fix way_to_derive_column(const std::string& file) {
 
 std::vector<Fix> ways_to_copy_or_correct() {
   return {edit_fix("if new code takes over copied data, first release code that writes both places and reads the "
-                   "source. Copy post-deploy, and delete orphaned copies",
+                   "source. Copy post-deploy, and delete orphans",
                    "DELETE FROM TARGET WHERE NOT EXISTS (SELECT FROM SOURCE WHERE SOURCE.KEY=TARGET.KEY)"),
-          edit_fix("if values are corrected in place, let new code read both forms, and mark the file",
+          edit_fix("if new code reads both forms, correct values, even those new code has written; mark the file",
                    "-- syzygy:stage post_deploy")};
 }
 
