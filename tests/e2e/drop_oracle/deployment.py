@@ -17,7 +17,8 @@ from .stepper import Stepper
 _DATABASE = "release"
 _ACCEPT = re.compile(r"(--accept-data-loss) (\S+)")
 _BATCHES = ("--batch-rows", "400", "--batch-time", "10s")  # so that their sizes do not depend on the clock
-_BOOKKEEPING = re.compile(r'\s*(select |with recursive |do /\* syzygy |(insert into|update) "syzygy")')  # the migrations are in upper case
+# The migrations are in upper case.
+_BOOKKEEPING = re.compile(r'\s*(select |with recursive |(do|with) /\* syzygy |(insert into|update) "syzygy")')
 _REPEATS_MAX = 2  # of one statement; a fill searches for as long as rows are inserted
 _SHOWN_CHARACTERS = 50  # of a statement
 
