@@ -50,8 +50,9 @@ def as_command(block: Block) -> Block:
 
 
 def stable_lines(output: str) -> list[str]:
-    """The lines of a command's output, without what differs between runs: times, durations and process IDs."""
-    return re.sub(r"(\d{4}-\d\d-\d\d )?\d\d:[\d:]+ UTC| *\d[\d.]* m?s\b|(?<=session )\d+", "*", output).splitlines()
+    """The lines of a command's output, without what differs between runs: times, durations, process IDs and a table's padding."""
+    masked = re.sub(r"(\d{4}-\d\d-\d\d )?\d\d:[\d:]+ UTC| *\d[\d.]* m?s\b|(?<=session )\d+", "*", output)
+    return re.sub(r" {2,}", "  ", masked).splitlines()
 
 
 def shows(documented: str, printed: str) -> bool:
