@@ -6,6 +6,8 @@
 
 #include "base/sha256.h"
 #include "round/election.h"
+#include "round/gate.h"
+#include "round/pause.h"
 #include "round/rules.h"
 #include "round/view.h"
 #include "tests/sim/barriers.h"
@@ -338,7 +340,9 @@ void Scenario::look_for_liveness() {
   bool ready = false;
   bool recovering = false;
   for (const round::Round& r : record.rounds) {
-    if (r.state == round::State::kGathering && round::holder(record) == nullptr && round::quorum_complete(record, r) &&
+    // No instance reports here, so only the pause that follows a lost store can close the gate.
+    const bool is_free = round::holder(record) == nullptr && !(round::is_gated(r.plan) && round::is_paused(record, r));
+    if (r.state == round::State::kGathering && is_free && round::quorum_complete(record, r) &&
         round::first_applier(record, r, store_now) != nullptr) {
       ready = true;
     }
