@@ -535,7 +535,9 @@ Checker::Asked Checker::asked(const round::Command& command, bool altered, const
   }
   if (const round::RequestId* request = request_of(command)) {
     // Counted from when it first came: a join that is asked again puts off nobody's deadline.
-    const Instant until = std::max(truth_.now(), record_.now) + Duration{world_.shape.linger};
+    // A daemon that has not noticed a leap of the store's clock counts from the time before it.
+    const Instant from = truth_.stepped_lately() ? record_.now : std::max(truth_.now(), record_.now);
+    const Instant until = from + Duration{world_.shape.linger};
     const bool first = !altered && remembered_until_.emplace(key_of(*request), until).second;
     if (const auto* join = std::get_if<round::Join>(&command); join != nullptr && first) {
       joined_until_.emplace(key_of(*request), until + join->timeout);

@@ -40,6 +40,8 @@ class Truth {
   void jump(Ms by);
   // Since when the clock has been what leases were given by, or has stepped so far that nobody can miss it.
   [[nodiscard]] Ms stepped_at() const { return stepped_at_; }
+  // A daemon notices such a step at its next poll, which an outage of the store can delay.
+  [[nodiscard]] bool stepped_lately() const { return stepped_at_ > 0 && world_.now() < stepped_at_ + 15'000; }
   // It stepped back lately, or by so little that not everybody notices.
   [[nodiscard]] bool clock_blurred() const { return world_.now() < blurred_until_; }
   void go_away(Ms for_how_long) {
