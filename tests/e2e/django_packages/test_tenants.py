@@ -111,7 +111,7 @@ class GateTest(DeployedCase):
         self.manage("migrate", release="v2")
         self.assertEqual(self.having("fax"), set())
 
-        revert = self.manage("migrate", "--pre-deploy", release="v1", code=65).rpartition("manage.py")[2].split()
+        revert = self.manage("migrate", "--pre-deploy", release="v1", code=65).rpartition("manage.py")[2].splitlines()[0].split()
         with self.stopped_in("default", lambda: self.start("v2", *revert)) as applier:
             applier.stop(signal.SIGKILL)
         self.follow(applier.output(), "syzygy dropped restore")
