@@ -4,7 +4,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include "base/name.h"
+#include "base/owned_fd.h"
 #include "transport/http/handlers.h"
 #include "transport/http/loop.h"
 #include "transport/listen/address.h"
@@ -27,21 +27,7 @@ namespace {
 constexpr int kBacklog = 4'096;
 constexpr Duration kAcceptPause{100};  // after the kernel had no descriptor or memory for another connection
 
-class Socket {
- public:
-  explicit Socket(int descriptor) : descriptor_(descriptor) {}
-  Socket(Socket&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  ~Socket() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
-  [[nodiscard]] int get() const { return descriptor_; }
-  int release() { return std::exchange(descriptor_, -1); }
-
- private:
-  int descriptor_;
-};
-
-Result<Socket> listen_on(const transport::Address& address, const std::string& text) {
+Result<OwnedFd> listen_on(const transport::Address& address, const std::string& text) {
   addrinfo hints{};
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   hints.ai_socktype = SOCK_STREAM;
@@ -64,7 +50,7 @@ Result<Socket> listen_on(const transport::Address& address, const std::string& t
   }
   int error = 0;
   for (const addrinfo* a : candidates) {
-    Socket socket(::socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    OwnedFd socket(::socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (socket.get() < 0) {
       error = errno;
       continue;
@@ -103,17 +89,18 @@ class ServerImpl final : public Server {
     const Options& options = common_.options;
     const auto address = SYZYGY_TRY(transport::parse_address(options.address));
     if (options.tls) common_.tls = SYZYGY_TRY(TlsContext::make(*options.tls));
-    auto socket = SYZYGY_TRY(listen_on(address, options.address));
+    auto socket = listen_on(address, options.address);
+    if (!socket) return std::unexpected(std::move(socket).error());
     sockaddr_storage bound{};
     socklen_t size = sizeof bound;
-    getsockname(socket.get(), reinterpret_cast<sockaddr*>(&bound), &size);
+    getsockname(socket->get(), reinterpret_cast<sockaddr*>(&bound), &size);
     const bool v6 = bound.ss_family == AF_INET6;
     port_ = ntohs(v6 ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port
                      : reinterpret_cast<sockaddr_in*>(&bound)->sin_port);
     common_.guarded = transport::is_loopback(address.host) && options.token.empty();
 
     asio::io_context& io = loops_.front()->context();
-    acceptor_.emplace(io, v6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), socket.release());
+    acceptor_.emplace(io, v6 ? asio::ip::tcp::v6() : asio::ip::tcp::v4(), socket->release());
     pause_.emplace(io);
     arm_accept();
     for (auto& loop : loops_) loop->start();
@@ -177,7 +164,7 @@ class ServerImpl final : public Server {
   bool accept_all() {
     constexpr int kBatch = 256;  // then the others have their turn
     for (int i = 0; i < kBatch; ++i) {
-      Socket socket(::accept4(acceptor_->native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+      OwnedFd socket(::accept4(acceptor_->native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
       if (socket.get() < 0) {
         if (errno == ECONNABORTED || errno == EINTR) continue;
         return errno == EAGAIN || errno == EWOULDBLOCK;
