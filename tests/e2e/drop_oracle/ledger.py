@@ -13,13 +13,14 @@ from itertools import count, product
 
 import psycopg
 
+from ..split_oracle.results import Violation
 from .changes import FIRST, SECOND, Change
 from .places import Place, SideTable
 
 _LABEL = "label"  # as a write: it leaves the value alone
 _ABSENT = "absent"
 _SHOWN_LOSSES = 3
-_MOMENTS_MAX = 50  # at which a write succeeds
+_MOMENTS_MAX = 80  # at which a write succeeds
 _FIRST_MOMENT_ID = 10_001
 # How a row starts, and what is written to it.
 _MOMENT_WRITES = ((FIRST, SECOND), (FIRST, None), (None, FIRST), (_ABSENT, FIRST), (_ABSENT, _LABEL))
@@ -78,7 +79,8 @@ class Ledger:
         self._histories: dict[int, list[str]] = defaultdict(list)
         self.writes = self.rejected = 0
         codes, ids = codes_of(change), count(1)
-        self._codes, self._moments = codes, 0
+        self._codes = codes
+        self._moments: list[str] = []
         self._periods: dict[tuple[str, ...], dict[int, tuple[Write, ...]]] = defaultdict(dict)
         starts = {id: start for moment in range(_MOMENTS_MAX) for id, (start, _) in _rows_of(moment).items()}
         for names in periods:
@@ -91,10 +93,12 @@ class Ledger:
 
     def run_moment(self, name: str, when: str) -> None:
         """The applier is stopped, so a write that meets one of its locks could only run at a later moment, and is left out."""
-        assert self._moments < _MOMENTS_MAX, "no rows are left for this moment"
+        if len(self._moments) == _MOMENTS_MAX:
+            raise Violation("the ledger has no rows for further moments", "\n".join(self._moments))
         code, before = self._codes[name], self.writes
-        self._write({id: (code, value if code.places else _LABEL) for id, (_, value) in _rows_of(self._moments).items()}, f" ({when})")
-        self._moments += self.writes > before
+        self._write({id: (code, value if code.places else _LABEL) for id, (_, value) in _rows_of(len(self._moments)).items()}, f" ({when})")
+        if self.writes > before:
+            self._moments.append(when)
 
     def run_period(self, *names: str) -> None:
         sequences = self._periods.pop(names)
