@@ -15,10 +15,11 @@ _PHRASES = {
 }
 _IN_USE = r"new code has written|whose rows old or new code may depend on"
 _OTHER_COLUMN = "nothing copies column pinned"  # which no code writes
+_UNNAMED = "that it does not name"
 
 
 def stated_losses(change: Change, verdict: Verdict, is_together: bool) -> Writers:
-    answers = [one for one in verdict.draft.answers if change.owner in one.problem.text and _OTHER_COLUMN not in one.problem.text]
+    answers = [one for one in verdict.draft.answers if _is_about(one, change, verdict) and _OTHER_COLUMN not in one.problem.text]
     if change.is_in_place:
         return _of_data_change(change, answers, verdict)
     if change.schedule is Schedule.IN_PARTS and any(re.search(_IN_USE, unwrapped(one.problem.text)) for one in answers):
@@ -27,6 +28,13 @@ def stated_losses(change: Change, verdict: Verdict, is_together: bool) -> Writer
     comment = r"syzygy:ignore\S* " + "copy-loses-writes" * is_together
     stated = _named_in(*(_words_of(one) for one in answers if re.search(comment, one.fix)))
     return Writers.ALL if stated and change.is_incomplete else stated
+
+
+def _is_about(answer: Answer, change: Change, verdict: Verdict) -> bool:
+    """A question about dynamic SQL names no table, and the statement that it quotes may be shortened."""
+    if _UNNAMED in answer.problem.problem:
+        return bool(re.search(rf"EXECUTE .*{change.owner}", verdict.draft.files.get(answer.problem.file, "")))
+    return change.owner in answer.problem.text
 
 
 def _of_data_change(change: Change, answers: list[Answer], verdict: Verdict) -> Writers:
