@@ -6,7 +6,7 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 set(SYZYGY_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=: address,undefined or thread")
-option(SYZYGY_WERROR "Treat warnings as errors; the presets do" OFF)
+option(SYZYGY_WERROR "Treat warnings as errors; the presets for development do" OFF)
 option(SYZYGY_FUZZ "libFuzzer's programs (clang): everything is instrumented for its coverage" OFF)
 option(SYZYGY_KILL_POINTS "Kill points for the restart tests; never in a release" OFF)
 

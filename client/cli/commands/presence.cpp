@@ -121,7 +121,8 @@ Exit resume_after_store_loss(const Context& context) {
     if (!workflow::is_paused_by_store_loss(seen.target())) continue;
     v1::SetGateRequest request;
     request.set_resume(true);
-    SYZYGY_TRY(from_daemon(context, client->set_gate(signed_for(s, listed.name(), request), context.call_bound())));
+    (void)SYZYGY_TRY(
+        from_daemon(context, client->set_gate(signed_for(s, listed.name(), request), context.call_bound())));
     context.reporter.info("resumed " + escape_controls(listed.name()));
     resumed.emplace_back(listed.name());
   }

@@ -62,7 +62,7 @@ Result<InstanceRelay::Shown> InstanceRelay::report_shown(const Bound& bound) {
     missing_since_.erase(relayed_id(instance));
     auto request = relayed_report(context_.config.target, relayed_id(instance), instance.region, instance.release);
     request.set_host(instance.connection);
-    SYZYGY_TRY(client_.attend(request, bound));
+    (void)SYZYGY_TRY(client_.attend(request, bound));
   }
   return shown;
 }
@@ -89,7 +89,7 @@ Result<bool> InstanceRelay::reconcile() {
     }
     auto end = relayed_report(context_.config.target, id, known.party(), known.release());
     end.set_ended(true);
-    SYZYGY_TRY(client_.attend(end, brief_bound()));
+    (void)SYZYGY_TRY(client_.attend(end, brief_bound()));
   }
   return !missing_since_.empty();
 }
