@@ -373,6 +373,11 @@ class CiScriptTest(MiniatureProject):
             self.events(), ["test --all", "check format scripts consumer frameworks-ci", "check gcc-changed", "check tidy-changed"]
         )
 
+    def test_a_run_that_is_late_names_the_checks_that_it_leaves(self) -> None:
+        output = self.execute(".ci/run", FAIL="", SECONDS=str(71 * 60))
+        self.assertEqual(self.events(), ["test --all", "check format scripts consumer frameworks-ci"])
+        self.assertIn("./dev check gcc-changed tidy-changed", output)
+
     def test_a_failure_ends_the_run(self) -> None:
         self.execute(".ci/run", status=1, FAIL="test --all")
         self.assertEqual(self.events(), ["test --all"])
