@@ -29,8 +29,9 @@ class Confinement {
   db::Sql<void> watch();
   db::Sql<void> check();
 
-  // Deferred, at the end of every transaction, also without admit(). Once a tenant's schema has been dropped, the
-  // server finds the tables of its statements in the next schema of the search path, which may be the lead's.
+  // Deferred, also without admit(): at the end of every transaction, and before tables are chosen for keeping triggers.
+  // Once a tenant's schema has been dropped, the server finds the tables of its statements in the next schema of the
+  // search path, which may be the lead's.
   db::Sql<void> require_own_schema();
 
  private:

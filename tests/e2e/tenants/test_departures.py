@@ -9,6 +9,8 @@ from .runs import POST, PRE, RunTest, advice, thaw
 
 EXPIRE = r"""UPDATE pg_description SET description = regexp_replace(description, '"expires_at": *[0-9.]+', '"expires_at": 1')
     WHERE description LIKE 'syzygy:copy%'"""
+HAS_IDLED_A_SECOND = """SELECT max(state_change) < now() - interval '1 second' FROM pg_stat_activity
+    WHERE datname = current_database() AND application_name LIKE 'syzygy%'"""
 
 
 class Outages(RunTest):
@@ -60,7 +62,7 @@ class Deletions(RunTest):
             fleet.sql("public", "SELECT application FROM syzygy.history WHERE step = '0002' ORDER BY seq"), [("birch",), ("default",)]
         )
 
-    def test_nor_does_the_rest_of_its_backfill(self):
+    def backfill_frozen_at(self, point):
         fleet = self.fleet("acme", lead="public")
         fleet.release("v1", m0001_users="CREATE TABLE users (id int PRIMARY KEY, points int);")
         fill = "-- syzygy:stage pre_deploy\n-- syzygy:backfill background\nUPDATE users SET points = points + 1;"
@@ -69,10 +71,26 @@ class Deletions(RunTest):
         for schema in fleet.databases:
             fleet.sql(schema, "INSERT INTO users SELECT id, 0 FROM generate_series(1, 100) id")
         self.ends(0, fleet.run("v2", *PRE))
-        worker = self.frozen(fleet, "target_batch_after_commit", "backfill", "run", "--tenant", "acme", "--batch-rows", "20")
+        return fleet, self.frozen(fleet, point, "backfill", "run", "--tenant", "acme", "--batch-rows", "20")
+
+    def delete_acme_and_expect_an_untouched_lead(self, fleet, process):
         fleet.delete_tenant("acme")
-        self.assertNotEqual(thaw(worker), 0, worker.output())
+        self.assertEqual(thaw(process), 80, process.output())
+        self.assertIn('schema "acme" does not exist', process.output())
         self.assertEqual(fleet.sql("public", "SELECT DISTINCT points FROM users"), [(0,)])
+        # The flag stays set after a trigger has been dropped.
+        self.assertEqual(fleet.sql("public", "SELECT relhastriggers FROM pg_class WHERE oid = 'users'::regclass"), [(False,)])
+
+    def test_nor_does_the_rest_of_its_backfill(self):
+        self.delete_acme_and_expect_an_untouched_lead(*self.backfill_frozen_at("target_batch_after_commit"))
+
+    def test_nor_does_a_backfill_that_has_just_been_claimed(self):
+        self.delete_acme_and_expect_an_untouched_lead(*self.backfill_frozen_at("target_backfill_claim_after_commit"))
+
+    def test_its_backfill_also_ends_if_a_heartbeat_is_due_before_the_next_batch(self):
+        fleet, worker = self.backfill_frozen_at("target_changes_after_commit")
+        wait_until("a heartbeat is due", lambda: fleet.administer("public", HAS_IDLED_A_SECOND) == [(True,)])
+        self.delete_acme_and_expect_an_untouched_lead(fleet, worker)
 
     def test_the_copies_of_deleted_tenants_are_listed_purged_and_expired(self):
         fleet = self.deployed(m0002_fax=DROP_FAX)

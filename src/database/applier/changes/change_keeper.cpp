@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "applier/confinement.h"
 #include "applier/copy_messages.h"
 #include "applier/progress.h"
 #include "applier/statements.h"
@@ -83,6 +84,7 @@ EarlyResult ChangeKeeper::start(const std::string& settings) {
 
 db::Sql<db::ChangeForecast> ChangeKeeper::forecast(const StepWrites& writes) {
   SYZYGY_TRY(db_.begin_read());
+  SYZYGY_TRY(runner_.confinement().require_own_schema());
   for (const std::string& setting : writes.settings) SYZYGY_TRY(db_.write({setting}));
   return log_.forecast(writes.listed, writes.code);
 }
@@ -191,7 +193,10 @@ bool ChangeKeeper::needs_checkpoint(std::size_t index) const {
 
 db::Sql<void> ChangeKeeper::end() {
   if (is_watching_ && watch_.is_batch) SYZYGY_TRY(db_.write({"set constraints all immediate"}));
-  if (is_watching_) SYZYGY_TRY(log_.watch(db::ChangeWatch::Phase::kEnd, watch_));
+  if (is_watching_) {
+    SYZYGY_TRY(runner_.confinement().require_own_schema());
+    SYZYGY_TRY(log_.watch(db::ChangeWatch::Phase::kEnd, watch_));
+  }
   return drops_idle_triggers_ ? log_.drop_idle_triggers() : db::Sql<void>{};
 }
 
@@ -212,7 +217,7 @@ EarlyResult ChangeKeeper::recover(ApplyResult result) {
   if (failed->sql_state == db::ChangeLog::kGapRefused) return refusal(db::ChangeLog::gaps_in(failed->unkept));
   const bool lacks_triggers = failed->sql_state == db::ChangeLog::kUnarmed ||
                               std::ranges::count(db::ChangeLog::kClosed, std::string_view(failed->sql_state)) > 0;
-  if (!lacks_triggers || !watch_.may_rerun) return result;
+  if (!lacks_triggers || reruns_ >= kRerunsMax) return result;
   ++reruns_;
   const std::vector<db::ChangedTable> tables = db::ChangeLog::tables_in(failed->unkept);
   if (!tables.empty()) {
