@@ -31,6 +31,9 @@ class FakeTarget : public StepTarget {
   std::vector<Step> history;
   std::vector<ApplyOptions> calls;
   Duration settle_max{0};
+  bool connected = true;
+
+  bool is_connected() override { return connected; }
 
   ApplyResult apply_step(const history::RunInfo&, const migration::PlannedStep& step, const ApplyOptions& options,
                          const OnProgress&, std::stop_token) override {
@@ -130,6 +133,34 @@ TEST_F(ApplierLoop, DoesNotRepeatAStepWhoseReplyWasLost) {
   EXPECT_TRUE(std::get<Completed>(summary.ending).outcome_written);
   EXPECT_THAT(target_.commits, ElementsAre("1", "2", "3"));
   EXPECT_THAT(timed, ElementsAre(false, true, false));
+}
+
+TEST_F(ApplierLoop, ReadsTheHistoryAgainIfTheConnectionEndsAfterTheLastCommit) {
+  int reported = 0;
+  observer_.on_applied = [&](const migration::PlannedStep&, std::optional<Duration>) {
+    target_.connected = ++reported < 3;
+  };
+  EXPECT_TRUE(std::get<Completed>(run({}).ending).outcome_written);
+  EXPECT_EQ(target_.settle_max, request_.settle_max);
+  EXPECT_EQ(reported, 3);
+}
+
+TEST_F(ApplierLoop, AFailoverThatLosesTheLastStepAfterItsCommitIsNoSuccess) {
+  observer_.on_applied = [&](const migration::PlannedStep& step, std::optional<Duration>) {
+    target_.connected = step.step != plan_.back();
+    if (!target_.connected) target_.history.pop_back();
+  };
+  const RunSummary summary = run({});
+  EXPECT_TRUE(std::holds_alternative<Changed>(summary.ending));
+  EXPECT_EQ(summary.index, 2U);
+}
+
+TEST_F(ApplierLoop, AStopAfterTheLastCommitLeavesTheRunComplete) {
+  observer_.on_applied = [&](const migration::PlannedStep& step, std::optional<Duration>) {
+    target_.connected = step.step != plan_.back();
+    if (!target_.connected) stop_.request_stop();
+  };
+  EXPECT_TRUE(std::holds_alternative<Completed>(run({}).ending));
 }
 
 TEST_F(ApplierLoop, AFailoverThatLosesEarlierStepsIsNoSuccess) {

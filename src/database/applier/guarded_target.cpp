@@ -88,6 +88,7 @@ class GuardedTarget final : public Target {
                       std::stop_token stop) override {
     return settler_.settle(run, step, wait_max, progress, stop);
   }
+  bool is_connected() override { return session_.db().connected(); }
 
   Result<void> refuse_coordinated() override { return break_glass_.refuse_coordinated(); }
   BreakGlassResult break_glass_begin(const BreakGlass& request, const OnProgress& progress,

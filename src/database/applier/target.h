@@ -263,6 +263,9 @@ class StepTarget {
   virtual SettleResult settle(const history::RunInfo& run, const Step& step, Duration wait_max,
                               const OnProgress& progress, std::stop_token stop) = 0;
 
+  // False from the query that has lost the connection until the target reconnects. Sends nothing.
+  [[nodiscard]] virtual bool is_connected() = 0;
+
   // Whether a release that lacks this pending step would at most be slower after it (index_steps.h).
   virtual bool is_unnoticed(const migration::PlannedStep& /*step*/) { return false; }
 };

@@ -44,6 +44,7 @@ class GatedTarget final : public applier::StepTarget {
                                const applier::OnProgress& progress, std::stop_token stop) override {
     return target_.settle(run, step, wait_max, progress, std::move(stop));
   }
+  bool is_connected() override { return target_.is_connected(); }
 
   // Only asks the gate.
   bool allows(const RoundId& round, const migration::PlannedStep& step, const std::stop_token& stop);

@@ -70,6 +70,7 @@ class VetoedTarget final : public applier::StepTarget {
                                const applier::OnProgress& progress, std::stop_token stop) override {
     return target_.settle(run, step, wait_max, progress, std::move(stop));
   }
+  bool is_connected() override { return target_.is_connected(); }
 
   // The message, if the veto has ended the run.
   [[nodiscard]] const std::optional<std::string>& refusal() const { return refusal_; }

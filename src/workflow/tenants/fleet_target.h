@@ -50,6 +50,7 @@ class FleetTarget final : private applier::StepTarget {
                                const applier::OnProgress& progress, std::stop_token stop) override {
     return lead_.settle(run, step, wait_max, progress, std::move(stop));
   }
+  bool is_connected() override { return lead_.is_connected(); }
 
   Attempt<void> prepare_tenants(const migration::PlannedStep& step, const std::stop_token& stop);
   Attempt<void> revert_before_lead(const migration::PlannedStep& step, const std::stop_token& stop);

@@ -37,6 +37,12 @@ class FaultOracleTest(unittest.TestCase):
             cases = [case for case in matrix if case.fault is Fault.FAILOVER and case.moment is Moment.REQUEST]
             self.check(list(batch.run(cases[-2 * JOBS :])))  # the last five or six only tidy the copies
 
+    def test_a_step_that_is_lost_while_its_change_log_is_closed_is_noticed(self) -> None:
+        with closing(Batch(JOBS)) as batch:
+            matrix = batch.matrix(SEED, ("transactional",), (Route.DIRECT,))
+            cases = [case for case in matrix if case.fault is Fault.FAILOVER and case.moment is Moment.REPLY]
+            self.check(list(batch.run(cases[-JOBS:])))
+
     def check_sample(self, kinds: tuple[str, ...], count: int) -> None:
         with closing(Batch(JOBS)) as batch:
             cases = sample([case for case in batch.matrix(SEED, kinds) if is_quick(case)], count, SEED)
